@@ -48,7 +48,7 @@ struct ProbeFindings {
         }
         let listed = Self.listedFields.flatMap { name, label -> [String] in
             if case .strings(let texts) = reports.first?.facts[name] {
-                texts.map { "\(label): \($0.printable)" }
+                texts.map { "\(label): \($0.plainLine)" }
             } else {
                 []
             }
@@ -62,9 +62,9 @@ struct ProbeFindings {
     private static func finding(in facts: [String: Fact]) -> String {
         var words: [String] = []
         if case .string(let problem) = facts["problem"], !problem.isEmpty {
-            words.append(problem)
+            words.append(problem.plainOutput)
         } else if case .string(let evidence) = facts["evidence"], !evidence.isEmpty {
-            words.append(evidence.printable)
+            words.append(evidence.plainLine)
         } else if facts["answered"] == .bool(false) {
             words.append("no answer")
         }
@@ -80,7 +80,7 @@ struct ProbeFindings {
     private static func words(for name: String, _ fact: Fact) -> String {
         switch fact {
         case .bool(let holds): holds ? name : "not \(name)"
-        case .string(let text): "\(name) \(text.shortened(to: self.textLimit).printable)"
+        case .string(let text): "\(name) \(text.plainLine.shortened(to: self.textLimit))"
         default: "\(name) \(fact.text)"
         }
     }

@@ -18,7 +18,7 @@ package struct PlainOutput {
     private var redrawn: ClosedRange<Int>?
 
     /// Reads a part of the output that has no gap.
-    fileprivate init(_ bytes: some Sequence<UInt8>) {
+    fileprivate init(_ bytes: ArraySlice<UInt8>) {
         var (filter, sequence) = (ControlSequenceFilter(), [UInt8]())
         for byte in bytes {
             let wasInSequence = filter.isInSequence
@@ -140,14 +140,27 @@ extension StringProtocol {
         guard self.utf8.contains(where: { !(0x20..<0x7F).contains($0) && $0 != 0x0A }) else {
             return String(self)
         }
-        let parts = Array(self.utf8).split(separator: Array(PlainOutput.gap.utf8), omittingEmptySubsequences: false)
-        let hasSequences = self.utf8.contains(0x1B)
+        let parts = Array(self.utf8).splitAtGaps
+        let hasSequences = parts.contains { $0.contains(0x1B) }
         let texts = parts.enumerated().map { index, part in
             PlainOutput(index > 0 && hasSequences ? part.droppingCutColour : part)
                 .text(isCut: isCut || index < parts.count - 1)
         }
         let text = texts.joined(separator: PlainOutput.gap)
         return texts.count > 1 && texts[0].isEmpty && !parts[0].isEmpty ? String(text.dropFirst()) : text
+    }
+}
+
+extension [UInt8] {
+    /// The parts between the gaps; `split(separator:)` is too slow for long output.
+    fileprivate var splitAtGaps: [ArraySlice<UInt8>] {
+        let gap = Array(PlainOutput.gap.utf8)
+        var (parts, start) = ([ArraySlice<UInt8>](), 0)
+        for index in self.indices where self[index] == 0x0A && index >= start && self[index...].starts(with: gap) {
+            parts.append(self[start..<index])
+            start = index + gap.count
+        }
+        return parts + [self[start...]]
     }
 }
 

@@ -151,11 +151,8 @@ struct KubernetesAnswer {
             ]
         }
         let reason = json["reason"]?.stringValue ?? "status \(status)"
-        return [
-            "problem": .string(
-                MetricText.cut("\(reason): \(json["message"]?.stringValue?.plainLine ?? "no reason given")")
-            )
-        ]
+        let message = json["message"]?.stringValue?.plainLine ?? "no reason given"
+        return ["problem": .string(MetricText.cut("\(reason): \(message)"))]
     }
 
     private static func list(_ asked: ProbeCall<String>, _ json: JSON) -> [String: Fact] {

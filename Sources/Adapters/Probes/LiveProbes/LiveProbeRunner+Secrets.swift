@@ -31,7 +31,10 @@ extension LiveProbeRunner {
         if let missing {
             return .failed(.unconfigured, missing.message)
         }
-        return Self.masking(used, in: await self.ask(revealed, of: node, in: inventory, timeout))
+        var facts = Self.masking(used, in: await self.ask(revealed, of: node, in: inventory, timeout))
+        // A problem is a message, which often quotes the server.
+        if case .string(let problem) = facts["problem"] { facts["problem"] = .string(problem.plainOutput) }
+        return facts
     }
 
     /// Applies the monitor's health rule, which may compare the reply with a secret.

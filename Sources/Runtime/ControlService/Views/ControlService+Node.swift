@@ -133,7 +133,7 @@ extension ControlService {
     private static func texts(of facts: [String: Fact]) -> [String: String] {
         facts.filter { !self.rawFacts.contains($0.key) && $0.key != Symptom.marker }.compactMapValues {
             fact -> String? in
-            let text = fact.text.printable
+            let text = fact.text.plainOutput.printable
             return text.isEmpty ? nil : text.count > self.factLimit ? "\(text.prefix(self.factLimit))…" : text
         }
     }
