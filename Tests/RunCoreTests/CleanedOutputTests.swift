@@ -33,7 +33,7 @@ import Testing
         "  - finish: { outcome: succeeded, message: \"\(message)\" }"
     }
 
-    @Test(arguments: ["ensure", "require"])
+    @Test(arguments: ["ensure", "run: { local: true, command: [act], effect: changes }\n    require"])
     func `a false condition shows its value without colours`(verb: String) throws {
         let reason = try Self.reason("  - \(verb): \(Self.out).contains('active')", printing: Self.red + "\n")
         #expect(reason.contains(#"stdout = "failed\n""#), "\(reason)")
@@ -57,6 +57,11 @@ import Testing
         )
         #expect(reason.hasPrefix("(unknown"))
         #expect(reason.contains("is 'failed' (printed with control characters), not "), "\(reason)")
+    }
+
+    @Test func `a failed conversion quotes its text without colours`() throws {
+        let reason = try Self.reason("  - ensure: int(\(Self.out)) > 0", printing: "\u{1B}[32m5\u{1B}[0m")
+        #expect(reason.contains("'5' (printed with control characters) cannot be read as"), "\(reason)")
     }
 
     @Test func `a progress bar beyond the limit is its last state in a message, and unknown in a condition`() throws {

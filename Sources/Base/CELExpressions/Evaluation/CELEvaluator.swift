@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// Walks a syntax tree once and computes its value.
 struct CELEvaluator {
     /// The whole expression as it was parsed.
@@ -179,7 +181,11 @@ struct CELEvaluator {
         case (.map(let map), .bool), (.map(let map), .int), (.map(let map), .uint), (.map(let map), .double),
             (.map(let map), .string):
             guard let value = map[key] else {
-                throw CELEvaluationError(.noSuchKey, "there is no key '\(key.text.prefix(64))'", at: index.range)
+                throw CELEvaluationError(
+                    .noSuchKey,
+                    "there is no key \(QuotedText(key.text).quotation(limit: 64))",
+                    at: index.range
+                )
             }
             return value
         case (.partialList(let list), .int(let number)):

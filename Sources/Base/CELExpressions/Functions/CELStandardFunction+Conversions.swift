@@ -87,7 +87,11 @@ extension CELStandardFunction {
     }
 
     private static func unreadable(_ text: String, as type: String, help: String? = nil) -> CELEvaluationError {
-        CELEvaluationError(.invalidArgument, "'\(text.prefix(64))' cannot be read as \(type)", help: help)
+        CELEvaluationError(
+            .invalidArgument,
+            "\(QuotedText(text).quotation(limit: 64)) cannot be read as \(type)",
+            help: help
+        )
     }
 
     private static func outOfRange(_ value: CELValue, for type: String) -> CELEvaluationError {

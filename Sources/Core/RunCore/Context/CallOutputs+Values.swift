@@ -14,7 +14,7 @@ extension CallOutputs {
             if let unknown = value.innerUncertainty {
                 return (output.name, .unknown("the output '\(output.name)' of '\(step)' is unknown: \(unknown)"))
             }
-            let shown = QuotedText(value.text).quotation(limit: Self.quoteLimit)
+            let shown = QuotedText(value.text).quotation(limit: Self.quoteLimit).printable
             let problem = "the output '\(output.name)' of '\(step)' is \(shown), not \(output.expectation)"
             return (output.name, output.fact(value) ?? .unknown(problem))
         }

@@ -49,7 +49,7 @@ struct OutputReader {
         }
         let isTooLarge = Self.isInteger(found, tooLargeFor: output.type.kind)
         guard !isTooLarge, let fact = output.type.fact(found) else {
-            let shown = QuotedText(found).quotation(limit: Self.quoteLimit)
+            let shown = QuotedText(found).quotation(limit: Self.quoteLimit).printable
             let flaw =
                 isTooLarge
                 ? "which has too many digits for '\(output.type.kind.rawValue)'; declare 'type: string'"
