@@ -60,6 +60,8 @@ struct HostPreviewTests {
         (change("command: [passwd, -l, root]"), nil, false),
         (change("command: [uname, --config=DIR/live/ap.conf]"), "but 'app.conf' does", true),
         (change(#"script: 'cat "$FROM/a"', env: { FROM: DIR/build }"#), "'DIR/build' does not exist", true),
+        (change("command: [timeout, '5', cat, DIR/build]"), "'DIR/build' does not exist", true),
+        (change("command: [nice, -n, '5', no-such]"), "'no-such' is missing", true),
         (change("script: 'cat DIR/build; true'"), "'DIR/build' does not exist", true),
         (change("script: 'set -e; set +o errexit; cat DIR/build; true'"), "but the script would go on", false),
         (change("script: 'cat DIR/build && date; true'"), "but the script would go on", false),

@@ -19,7 +19,8 @@ import Testing
 
     @Test(arguments: [
         "rm -f /var/log/app.log", "sudo truncate -s 0 /var/log/app.log", "journalctl --vacuum-time=2d",
-        #"psql -c "select pg_terminate_backend(7)""#,
+        #"psql -c "select pg_terminate_backend(7)""#, "rm /home/dev/orders.db", "rm /srv/tmpl/index.html",
+        "rm /tmp/../etc/hosts", "rm /srv/run/a", "rm /etc/app.tmpl",
     ])
     func `a change that is declared as a read counts as a change`(script: String) {
         #expect(Self.codes(script) == [402])
@@ -29,7 +30,7 @@ import Testing
 
     @Test(arguments: [
         #"rm -f "$work" /tmp/out 2>/dev/null"#, "echo rm /etc/hosts", "journalctl --disk-usage",
-        "rm out > /var/log/out",
+        "rm out > /var/log/out", "rm /var/tmp/a /dev/shm/a /run/a /srv/a.tmp /srv/a.lock /mnt/scratch/a",
         #"psql -c "select pg_is_in_recovery()""#,
     ])
     func `a read may remove its own temporary files`(script: String) {

@@ -15,6 +15,9 @@ import Testing
         (["systemctl", "stop", "nginx"], .stops), (["kubectl", "delete", "pvc", "data"], .wipes),
         (["rm", "-rf", "/var/lib/kafka"], .wipes), (["/usr/bin/docker", "restart", "web"], .restarts),
         (["truncate", "-s", "0", "/var/log/app.log"], .changes), (["reboot"], .restarts),
+        (["docker", "-H", "x", "stop", "a"], .stops), (["docker", "container", "stop", "a"], .stops),
+        (["docker", "compose", "-f", "a.yaml", "restart"], .restarts), (["rm", "/home/dev/orders.db"], .changes),
+        (["kubectl", "--request-timeout", "5s", "delete", "--grace-period", "5", "pvc", "a"], .wipes),
     ]
     private static let assignments = ["K8S_NS=prod", "A='b c'", #"_x="$(date)""#, "B=", #"C="a 5\" disk""#, "2>&1"]
     private static let prefixes = [
@@ -22,7 +25,11 @@ import Testing
         "env -i A=b",
         "env -u HOME", "timeout 30", "timeout -k 5 30", "timeout --signal KILL 1m", "ionice -c 3", "ionice -c2 -n 7",
         "nice -n 10", "nice -5", "nohup", "setsid -w", "stdbuf -o L", "flock -w 5 /run/lock", "chrt -i 0",
-        "taskset -c 1", "command", "exec", "time -p", "runuser -u kafka --", "xargs -n 1",
+        "taskset -c 1", "command", "exec", "time -p", "runuser -u kafka --", "xargs -n 1", "$SUDO", "${SUDO:-} -n",
+        "prlimit --nofile=64", "pkexec --user root", "setpriv --reuid 5 --clear-groups",
+        "unshare -n --propagation slave", "ip netns exec blue", "gosu kafka", "numactl -N 0",
+        "systemd-inhibit --why a", "docker exec -u root c", "kubectl -n a exec p -c b --",
+        "systemd-run --description x", "systemd-run -M c", "env -S 'A=b nice'", "strace -f -o out",
     ]
     /// The places in which a shell runs the text `@`.
     private static let places = [
@@ -34,12 +41,14 @@ import Testing
     /// The programs that run the quoted text `@`.
     private static let shells = [
         "sh -c @", "bash -euo pipefail -c @", "sudo su - kafka -c @", "ssh -p 22 web @", "eval @", "trap @ EXIT",
-        "flock /run/lock -c @", "bash <<< @",
+        "flock /run/lock -c @", "bash <<< @", "sshpass -p a ssh web @", "su kafka --command=@",
+        "docker exec c sh -c @", "find /etc -exec sh -c @ ';'", #"printf '%s\n' @ | sh"#,
     ]
     /// The places in which the quoted text `@` is data.
     private static let mentions = [
         "echo @", "A=@", "A=@ date", "grep -c @ log", "logger -- @ | cat", "case @ in a) :;; esac", "cat <<< @",
-        "for a in @; do :; done", "[ a = @ ]", "sh -c 'echo \"$1\"' sh @", "list=(@)",
+        "for a in @; do :; done", "[ a = @ ]", "sh -c 'echo \"$1\"' sh @", "list=(@)", "sh -n -c @",
+        "find /var/log -name @", "printf %s @ | bash -n", "docker exec c echo @", "$SUDO grep @ log",
     ]
 
     private static func pick<Element>(_ elements: [Element], _ random: inout SeededGenerator) -> Element {
@@ -107,6 +116,37 @@ import Testing
             let found = Self.check(script)
             #expect(found.effect == .reads && found.codes == [], "\(script)")
         }
+    }
+
+    @Test(
+        arguments: [
+            ("env -S 'systemctl stop d'", .stops), ("find /etc -exec systemctl stop e ';'", .stops),
+            ("printf 'systemctl stop f' | sh", .stops), ("find /var/lib/app -exec sudo /bin/rm {} +", .wipes),
+            (#"find /var/lib/app -exec sh -c 'rm "$1"' sh {} ';'"#, .wipes), ("find /tmp/a /srv -delete", .wipes),
+            ("find /etc/app -exec chmod 600 {} +", .changes), ("find /tmp/a -exec rm -rf {} +", .reads),
+            ("find /var/log -name 'rm'", .reads), ("find /var/log -name -delete", .reads),
+            ("find /var/log -exec grep rm {} +", .reads), ("docker -H stop ps", .reads),
+            ("kubectl --context delete get pvc", .reads), ("fdisk -l", .reads), ("fdisk /dev/sda", .wipes),
+            ("parted -l", .reads), ("parted -s /dev/sda unit s print free", .reads),
+            ("parted -s /dev/sda print rm 1", .wipes), ("sgdisk -p /dev/sda", .reads),
+            ("sgdisk -p -Z /dev/sda", .wipes), ("wipefs -n -a /dev/sda", .reads), ("wipefs -a /dev/sda", .wipes),
+        ] as [(String, EffectClass)]
+    )
+    func `a word counts only where its program acts on it`(script: String, effect: EffectClass) {
+        #expect(Self.check(script).effect == effect)
+    }
+
+    @Test(
+        arguments: [
+            ("select count(*) from pg_stat_activity where query like '%pg_terminate_backend(%'", .reads),
+            ("select 1 -- pg_promote()", .reads), ("SELECT PG_PROMOTE ()", .changes),
+            ("select 'it''s', pg_cancel_backend(7), 'a'", .changes),
+            ("select 1; -- it's\nselect pg_promote(); -- it's", .changes),
+            ("do 'begin perform pg_terminate_backend(7); end'", .changes),
+        ] as [(String, EffectClass)]
+    )
+    func `a string or a comment in SQL calls no function`(statement: String, effect: EffectClass) {
+        #expect(Self.check("psql -c \"\(statement)\"").effect == effect)
     }
 
     @Test func `a script in another language has no known commands`() {

@@ -13,9 +13,18 @@ import Testing
         ("cat names | xargs systemctl stop", "?"), ("systemctl stop 'app@*'", "?"),
         ("systemctl stop a $(cat names)", "a ?"),
         ("systemctl --user stop $OTHER", ""), ("systemctl start $OTHER", ""),
+        ("$SUDO systemctl stop $UNIT", "keeper"), ("find /etc/app -exec systemctl stop {} +", "?"),
     ])
     func `a variable stands for each value that it can have`(script: String, units: String) {
         let takedown = UnitTakedown(script: script, environment: ["UNIT": "keeper"])
         #expect((takedown.units + (takedown.hasUnknownUnits ? ["?"] : [])).joined(separator: " ") == units)
+    }
+
+    @Test(arguments: [
+        "ssh h", "sshpass -e ssh h", "docker exec c", "podman -c h container exec -u root c", "kubectl exec p --",
+        "docker compose -f a.yaml exec -T c", "lxc exec c --", "systemd-run -M c", "systemd-run --host=h",
+    ])
+    func `a command in a container or on another host stops no unit of this host`(prefix: String) {
+        #expect(UnitTakedown(script: "\(prefix) systemctl stop a; systemctl stop b").units == ["b"])
     }
 }

@@ -24,7 +24,13 @@ import Testing
         ("ssh h <<X\na\nX", "ssh·h;a"), ("ssh h sudo bash -s <<X\na\nX", "ssh·h·sudo·bash·-s;bash·-s;a"),
         ("echo a | sh", "echo·a;sh;a"), ("echo a | sh f", "echo·a;sh·f"), ("sh -c \"a $(b)\"", "sh·-c·a $(b);a·$();b"),
         ("command -v a; sudo -l b", "command·-v·a;sudo·-l·b"), ("find d | xargs -n 1 a", "find·d;xargs·-n·1·a;a·d"),
-        (") fi ;; | a", "a"),
+        (") fi ;; | a", "a"), ("$A ${B:-} -u c d", "$A·${B:-}·-u·c·d;d"), ("$A/b c", "$A/b·c"),
+        ("env -S 'A=1 b c' d", "env·-S·A=1 b c·d;b·c·d"), ("env -iSa b", "env·-iSa·b;a·b"),
+        ("find d -name -exec -exec a {} ';' -ok b + {} +", "find·d·-name·-exec·-exec·a·{}·;·-ok·b·+·{}·+;a·$_;b·+·$_"),
+        (#"printf '%s\n' a b | sh"#, #"printf·%s\n·a·b;sh;a;b"#),
+        ("printf 'a %s' b c | sh", "printf·a %s·b·c;sh;a·b·c"),
+        ("su -c'a bc' d", "su·-ca bc·d;a·bc"), ("sh -n -c a", "sh·-n·-c·a"), ("echo a | sh -n", "echo·a;sh·-n"),
+        ("sh -n +n -c a", "sh·-n·+n·-c·a;a"), ("ip netns list", "ip·netns·list"),
     ]
 
     @Test(arguments: scripts) func `the commands of a script are found`(text: String, calls: String) {
@@ -63,7 +69,9 @@ import Testing
         #expect(ShellInterpreter(of: "#!/usr/bin/python3") == nil)
     }
 
-    @Test(arguments: ["( ", "{ ", "$(", "\"$(", "${a:-", "if ", "f() ", "eval ", "xargs ", "a=(", "cat <<X\n$("])
+    @Test(arguments: [
+        "( ", "{ ", "$(", "\"$(", "${a:-", "if ", "f() ", "eval ", "xargs ", "a=(", "cat <<X\n$(", "docker exec c ",
+    ])
     func `nesting beyond the limit is reported as unread`(opener: String) {
         func isUnread(_ count: Int) -> Bool {
             ShellScript(String(repeating: opener, count: count) + "a").calls.contains(where: \.isUnread)

@@ -13,7 +13,7 @@ extension ShellScript {
 }
 
 extension ShellCall {
-    /// The call, followed by those that it passes to a shell, to another host or to `xargs`.
+    /// The call, followed by those that it passes to a shell, another host, a container, `find` or `xargs`.
     package var withNested: [ShellCall] {
         var collector = CallCollector()
         collector.add(self, after: nil, input: nil, in: CallCollector.Place())
@@ -27,21 +27,21 @@ private struct CallCollector {
         /// The range of the outermost call that has passed the text on.
         var range: Range<Int>?
         var isRemote = false
+        var hasUnknownPrefix = false
     }
 
     private enum Passed {
         case code(String)
         case words([ShellWord])
+        /// Several commands, none of which reads its standard input.
+        case commands([[ShellWord]])
         /// It reads commands from its standard input.
         case input
     }
 
-    private static let xargs = ShellPrefix(
-        letters: "adEILnPs",
-        names: ["arg-file", "delimiter", "max-args", "max-procs"]
-    )
-    private static let watch = ShellPrefix(letters: "n", names: ["interval"])
-    private static let runuser = ShellPrefix(letters: "ugGw", names: ["user", "group", "supp-group"])
+    private static let xargs = ShellPrefix("a d E I L n P s arg-file delimiter max-args max-procs")
+    private static let watch = ShellPrefix("n interval")
+    private static let runuser = ShellPrefix("c u g G s w command session-command user group supp-group shell")
 
     private(set) var calls: [ShellCall] = []
 
@@ -73,18 +73,29 @@ private struct CallCollector {
     mutating func add(_ call: ShellCall, after previous: ShellCall?, input: String?, in place: Place) {
         var call = call
         (call.range, call.isRemote) = (place.range ?? call.range, place.isRemote)
+        call.hasUnknownPrefix = place.hasUnknownPrefix
         self.calls.append(call)
-        guard let passed = Self.passed(by: call, after: previous) else {
+        let contained = call.containedCommand.map { Passed.words(Array($0)) }
+        guard let passed = contained ?? Self.passed(by: call, after: previous) else {
             return
         }
         guard place.depth < ShellScript.depthLimit else {
             return self.addUnread(at: call.range)
         }
-        let inner = Place(depth: place.depth + 1, range: call.range, isRemote: place.isRemote || call.program == "ssh")
+        let inner = Place(
+            depth: place.depth + 1,
+            range: call.range,
+            isRemote: place.isRemote || call.program == "ssh" || contained != nil,
+            hasUnknownPrefix: place.hasUnknownPrefix || call.words.first?.isExpansion == true
+        )
         let input = Self.text(givenTo: call) ?? previous.flatMap(Self.text(printedBy:)) ?? input
         switch passed {
         case .code(let text): self.add(ShellScript(text, depth: inner.depth), input: input, in: inner)
         case .words(let words): self.add(ShellCall(words), after: nil, input: input, in: inner)
+        case .commands(let commands):
+            for words in commands {
+                self.add(ShellCall(words), after: nil, input: nil, in: inner)
+            }
         case .input: self.add(ShellScript(input ?? "", depth: inner.depth), in: inner)
         }
     }
@@ -103,18 +114,34 @@ private struct CallCollector {
             return .code(call.written[index].code)
         }
         let arguments = call.words.dropFirst()
+        if call.words.first?.isExpansion == true {
+            // Such a variable is usually empty or `sudo`.
+            let command = ShellPrefix.sudo.command(in: arguments.drop(while: \.isExpansion))
+            return command.flatMap { $0.isEmpty ? nil : .words(Array($0)) }
+        }
         switch call.program {
         case "ssh": return call.remoteCommand.map(code)
         case "eval": return arguments.isEmpty ? nil : code(arguments)
         case "watch": return Self.watch.command(in: arguments).map(code)
         case "trap": return code(arguments.drop { $0.text == "--" }.prefix(1))
+        case "find":
+            let commands = call.findActions.commands
+            return commands.isEmpty ? nil : .commands(commands)
+        case "env":
+            return ShellPrefix.splitText(ofEnv: arguments).map { text, rest in
+                let words = ShellScript(text).pipelines.first?.commands[0].words ?? []
+                return .words(call.words.prefix(1) + words + rest)
+            }
         case "xargs":
             // After `find`, it works on the directory that was searched.
             let searched = previous.flatMap { $0.program == "find" ? $0.words.dropFirst().prefix(1) : nil } ?? []
             return Self.xargs.command(in: arguments).flatMap { $0.isEmpty ? nil : .words(Array($0) + searched) }
         case "runuser" where arguments.contains { $0.text == "-u" || $0.text.hasPrefix("--user") }:
             return Self.runuser.command(in: arguments).map { .words(Array($0)) }
-        case "su", "runuser": return .input
+        case "su", "runuser":
+            let (options, _) = Self.runuser.mixedOptions(in: arguments)
+            let text = options.first { ["c", "command", "session-command"].contains($0.name) }?.value
+            return text.map(Passed.code) ?? .input
         case nil: return call.written.contains { $0.text == "sudo" } ? .input : nil
         default:
             guard call.isShell else {
@@ -122,7 +149,7 @@ private struct CallCollector {
             }
             var options = ShellOptions.plain
             let (letters, operands) = options.apply(arguments)
-            return letters.contains("s") || operands.isEmpty ? .input : nil
+            return (letters.contains("s") || operands.isEmpty) && !options.runsNothing ? .input : nil
         }
     }
 
@@ -133,8 +160,32 @@ private struct CallCollector {
     private static func text(printedBy call: ShellCall) -> String? {
         switch call.program {
         case "cat": self.text(givenTo: call)
-        case "echo": call.words.dropFirst().drop { $0.text.hasPrefix("-") }.map(\.code).joined(separator: " ")
+        case "echo":
+            self.unescaped(call.words.dropFirst().drop { $0.text.hasPrefix("-") }.map(\.code).joined(separator: " "))
+        case "printf": self.formatted(call.words.dropFirst().drop { $0.text == "--" }.map(\.code))
         default: nil
         }
+    }
+
+    private static func unescaped(_ text: String) -> String {
+        text.replacing("\\n", with: "\n").replacing("\\t", with: "\t")
+    }
+
+    /// Returns roughly what `printf` prints.
+    ///
+    /// Repeating the format would take quadratic time, so its last conversion takes all remaining values.
+    private static func formatted(_ arguments: [String]) -> String {
+        let format = self.unescaped(arguments.first ?? "")
+        let pieces = format.replacing("%%", with: "").split(separator: "%", omittingEmptySubsequences: false)
+        var (text, values) = (String(pieces[0]), arguments.dropFirst())
+        for index in pieces.indices.dropFirst() {
+            let rest = pieces[index].drop { !$0.isLetter }
+            let taken = values.prefix(index == pieces.count - 1 ? .max : 1)
+            values = values.dropFirst(taken.count)
+            let separator = pieces[0].isEmpty && rest.dropFirst().first != " " ? "\n" : " "
+            text += taken.map { rest.first == "b" ? self.unescaped($0) : $0 }.joined(separator: separator)
+            text += rest.dropFirst()
+        }
+        return text
     }
 }

@@ -14,8 +14,10 @@ package struct ShellCall {
     ///
     /// A call in the text for another shell has those of the call that passes it.
     package var range = 0..<0
-    /// Whether `ssh` runs it on another host.
+    /// Whether it runs on another host or in a container, as after `ssh` or `docker exec`.
     package var isRemote = false
+    /// Whether it follows a variable such as `$SUDO`, which is taken for a prefix.
+    package var hasUnknownPrefix = false
     /// Whether it stands for the commands beyond ``ShellScript/depthLimit``, which are unknown.
     package var isUnread = false
 
@@ -23,7 +25,7 @@ package struct ShellCall {
     /// The programs whose option `-c` takes a text for a shell.
     private static let shellStarters: Set<String> = ["su", "runuser", "flock"]
 
-    private static let ssh = ShellPrefix(letters: "BbcDEeFIiJLlmOopQRSWw")
+    private static let ssh = ShellPrefix("B b c D E e F I i J L l m O o p Q R S W w")
 
     package init(_ words: [ShellWord]) {
         self.written = words
@@ -59,6 +61,11 @@ package struct ShellCall {
 
     package var arguments: [String] { self.words.dropFirst().map(\.text) }
 
+    /// Returns the index in ``written`` after the assignments and the prefixes that change no more than `limit`.
+    package func start(afterPrefixesUpTo limit: ShellSurroundings) -> Int {
+        ShellPrefix.strip(self.written, upTo: limit).startIndex
+    }
+
     package var isShell: Bool { self.program.map(Self.shells.contains) ?? false }
 
     /// The words of ``written`` that `ssh` joins into a text for the shell of another host.
@@ -75,14 +82,15 @@ package struct ShellCall {
         var options = ShellOptions.plain
         if self.isShell {
             let (letters, operands) = options.apply(self.words.dropFirst())
-            return letters.contains("c") && !operands.isEmpty ? (operands.startIndex, options) : nil
+            let runsText = letters.contains("c") && !operands.isEmpty && !options.runsNothing
+            return runsText ? (operands.startIndex, options) : nil
         }
         guard self.program.map(Self.shellStarters.contains) == true else {
             return nil
         }
         let option = self.words.dropLast().prefix { $0.text != "--" }.firstIndex { word in
-            word.text == "--command"
-                || word.text.hasPrefix("-") && !word.text.hasPrefix("--") && word.text.hasSuffix("c")
+            word.text == "--command" || word.text == "--session-command"
+                || word.text.hasPrefix("-") && word.text.hasSuffix("c") && word.text.dropFirst().allSatisfy(\.isLetter)
         }
         return option.map { ($0 + 1, options) }
     }

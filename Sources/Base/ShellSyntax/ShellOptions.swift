@@ -9,6 +9,8 @@ package struct ShellOptions: Hashable, Sendable {
     package var stopsAtUnsetVariable = false
     /// The option `-o pipefail`.
     package var failsWithPipe = false
+    /// The option `-n`, with which the shell only checks the syntax.
+    var runsNothing = false
 
     /// The options of an inline script without `#!`.
     package static let strict = ShellOptions(stopsAtError: true, stopsAtUnsetVariable: true)
@@ -39,6 +41,7 @@ package struct ShellOptions: Hashable, Sendable {
                 switch letter == "o" || letter == "O" ? rest.popFirst()?.text : String(letter) {
                 case "e", "errexit": self.stopsAtError = word.hasPrefix("-")
                 case "u", "nounset": self.stopsAtUnsetVariable = word.hasPrefix("-")
+                case "n", "noexec": self.runsNothing = word.hasPrefix("-")
                 case "pipefail": self.failsWithPipe = word.hasPrefix("-")
                 default: break
                 }

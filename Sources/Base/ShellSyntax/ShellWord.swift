@@ -40,6 +40,26 @@ package struct ShellWord: Hashable, Sendable {
         return isAssignment ? String(name) : nil
     }
 
+    /// Whether it is nothing but an expansion or a runbook's value, and so may stand for any words or for none.
+    var isExpansion: Bool {
+        let hasText = self.parts.contains { if case .text = $0 { true } else { false } }
+        return !hasText && !self.parts.isEmpty || self.text.hasPrefix("${{") && self.text.hasSuffix("}}")
+    }
+
+    func replacing(_ mark: String, with value: String) -> ShellWord {
+        guard self.text.utf8.contains(where: { $0 == mark.utf8.first }) else {
+            return self
+        }
+        let parts = self.parts.map { part in
+            if case .text(let text, let isQuoted) = part {
+                Part.text(text.replacing(mark, with: value), isQuoted: isQuoted)
+            } else {
+                part
+            }
+        }
+        return ShellWord(text: self.text.replacing(mark, with: value), parts: parts, range: self.range)
+    }
+
     /// The text that another shell would read, without the commands that this one has already run.
     var code: String {
         self.parts.map { part in

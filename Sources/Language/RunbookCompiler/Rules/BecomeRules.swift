@@ -93,7 +93,7 @@ enum BecomeRules {
         guard let witness = act.nodes?.cel.flatMap({ witnesses[$0.text] }), self.runsAsDefaultUser(act.syntax) else {
             return nil
         }
-        for command in act.commands {
+        for command in act.commands where !command.call.isRemote && !command.call.hasUnknownPrefix {
             if let program = command.program, PrivilegedPrograms.needsRoot(program, command.bare.map(\.text)) {
                 return self.missing(
                     "'\(program)' needs root, but the step lacks the 'become' that '\(witness.name.value)' has",
@@ -114,7 +114,7 @@ enum BecomeRules {
 
     /// Whether it runs only network clients, and names no file or socket that may need root.
     private static func onlyAsksServer(_ run: RunSyntax) -> Bool {
-        let commands = run.commands.filter { $0.program != "set" }
+        let commands = run.commands.filter { $0.program != "set" && !$0.call.isRemote }
         return !commands.isEmpty
             && commands.allSatisfy { command in
                 self.networkClients.contains(command.program ?? "")

@@ -16,14 +16,55 @@ enum EverydayChanges {
         let argument: String? =
             switch program {
             case "journalctl": arguments.first { $0.hasPrefix("--vacuum-") }
-            case "psql": self.sessionFunctions.first { name in arguments.contains { $0.contains(name + "(") } }
+            case "psql":
+                arguments.lazy.map(self.code(inSQL:)).compactMap { code in
+                    self.sessionFunctions.first { code.contains($0 + "(") }
+                }.first
             default: self.fileChangers.contains(program) ? arguments.first(where: self.isLasting) : nil
             }
         return argument.map { (.changes, $0) }
     }
 
+    static func changesFiles(_ program: String, _ paths: [String]) -> Bool {
+        self.fileChangers.contains(program) && paths.contains(where: self.isLasting)
+    }
+
+    private static let temporaryDirectories: [[Substring]] = [
+        ["tmp"], ["dev"], ["run"], ["var", "tmp"], ["var", "run"], ["var", "lock"],
+    ]
+
     /// Whether a word is an absolute path outside the places where a read keeps its own temporary files.
     private static func isLasting(_ word: String) -> Bool {
-        word.hasPrefix("/") && !["/tmp", "/dev/", "/run/", ".tmp", ".lock", "scratch"].contains { word.contains($0) }
+        let parts = word.split(separator: "/")
+        let isTemporary =
+            self.temporaryDirectories.contains { parts.starts(with: $0) } || parts.contains("scratch")
+            || parts.contains { $0.hasSuffix(".tmp") || $0.hasSuffix(".lock") || $0.contains(".tmp.") }
+        return word.hasPrefix("/") && (!isTemporary || parts.contains(".."))
+    }
+
+    /// The words with which SQL runs a string.
+    private static let stringRunners: Set<Substring> = ["do", "execute", "dblink", "dblink_exec"]
+
+    /// Returns SQL in lowercase, without its blanks, and without its strings and comments if these are only data.
+    private static func code(inSQL text: String) -> String {
+        let whole = text.lowercased()
+        var (code, rest) = ("", whole[...])
+        // Escapes and dollar quotes move the end of a string.
+        var isCertain = !whole.contains("\\") && !whole.contains("$$") && !whole.contains("/*")
+        while let next = rest.popFirst() {
+            if next == "'" || next == "\"" {
+                let quoted = rest.prefix { $0 != next }
+                isCertain = isCertain && quoted.endIndex < rest.endIndex
+                code += next == "'" ? " " : quoted
+                rest = rest[quoted.endIndex...].dropFirst()
+            } else if next == "-", rest.first == "-", !code.isEmpty {
+                // At the start, the dashes are those of `--command=`.
+                rest = rest.drop { !$0.isNewline }
+            } else {
+                code.append(next)
+            }
+        }
+        let runsStrings = code.split { !$0.isLetter && $0 != "_" }.contains(where: self.stringRunners.contains)
+        return (isCertain && !runsStrings ? code : whole).filter { !$0.isWhitespace }
     }
 }

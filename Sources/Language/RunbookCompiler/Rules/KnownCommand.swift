@@ -43,7 +43,7 @@ struct KnownCommand: Hashable, Sendable {
             return nil
         }
         let rest = call.arguments
-        guard let found = Self.effect(of: program, rest) else {
+        guard let found = Self.effect(of: call, program, rest) else {
             return nil
         }
         self.program = program
@@ -65,7 +65,7 @@ struct KnownCommand: Hashable, Sendable {
             }
     }
 
-    /// All programs that ``effect(of:_:)`` or a rule knows.
+    /// All programs that ``effect(of:_:_:)`` or a rule knows.
     private static let programs = DataStoreCommands.programs.union([
         "systemctl", "rc-service", "initctl", "supervisorctl", "service", "invoke-rc.d", "zkServer", "zookeeper-server",
         "kafka", "zookeeper", "kill", "pkill", "killall", "kafka-server-stop", "zookeeper-server-stop",
@@ -73,15 +73,22 @@ struct KnownCommand: Hashable, Sendable {
         "nerdctl", "rm", "mkfs", "wipefs", "shred", "blkdiscard", "fdisk", "sgdisk", "parted", "lvremove", "vgremove",
         "zpool", "zfs", "dd", "find", "kafka-storage", "kafka-topics", "kafka-delete-records", "kafka-leader-election",
         "kafka-consumer-groups", "kafka-reassign-partitions", "kafka-preferred-replica-election", "kafka-configs",
-        "zkCli", "zookeeper-shell", "kubectl", "oc", "curl",
+        "zkCli", "zookeeper-shell", "kubectl", "oc", "curl", "docker-compose", "podman-compose",
     ]).union(EverydayChanges.programs)
 
     private typealias Found = (effect: EffectClass, argument: String?)
 
-    private static func effect(of program: String, _ rest: [String]) -> Found? {
-        self.serviceEffect(of: program, rest) ?? self.diskEffect(of: program, rest)
-            ?? self.clusterEffect(of: program, rest) ?? DataStoreCommands.effect(of: program, rest)
-            ?? EverydayChanges.effect(of: program, rest)
+    private static func effect(of call: ShellCall, _ program: String, _ rest: [String]) -> Found? {
+        switch program {
+        case "docker", "podman", "nerdctl", "docker-compose", "podman-compose":
+            self.containerEffect(of: call.subcommand, rest)
+        case "kubectl", "oc": self.kubernetesEffect(of: call.subcommand, rest)
+        case "find": self.searchEffect(of: call, rest)
+        default:
+            self.serviceEffect(of: program, rest) ?? self.diskEffect(of: program, rest)
+                ?? self.clusterEffect(of: program, rest) ?? DataStoreCommands.effect(of: program, rest)
+                ?? EverydayChanges.effect(of: program, rest)
+        }
     }
 
     // MARK: Processes and hosts
@@ -102,19 +109,22 @@ struct KnownCommand: Hashable, Sendable {
         case "kafka-server-start", "zookeeper-server-start": return (.starts, nil)
         case "reboot": return (.restarts, nil)
         case "poweroff", "halt", "shutdown": return (.stops, nil)
-        case "docker", "podman", "nerdctl":
-            switch words.first {
-            case "kill": return self.effect(ofSignalIn: rest).map { ($0, "kill") }
-            case "volume":
-                return words.contains("rm") || words.contains("prune") ? (.wipes, "volume rm") : nil
-            case "compose" where words.contains("down"):
-                let takesVolumes = rest.contains("-v") || rest.contains("--volumes")
-                return takesVolumes ? (.wipes, "compose down -v") : (.stops, "compose down")
-            case "stop", "rm", "pause": return (.stops, words.first)
-            case "restart": return (.restarts, words.first)
-            case "start", "run": return (.starts, words.first)
-            default: return nil
-            }
+        default: return nil
+        }
+    }
+
+    private static func containerEffect(of words: [String], _ rest: [String]) -> Found? {
+        switch words.first {
+        case "kill": return self.effect(ofSignalIn: rest).map { ($0, "kill") }
+        case "volume": return words.contains("rm") || words.contains("prune") ? (.wipes, "volume rm") : nil
+        case "compose" where words.contains("down") && words[1] != "exec":
+            let takesVolumes = rest.contains("-v") || rest.contains("--volumes")
+            return takesVolumes ? (.wipes, "compose down -v") : (.stops, "compose down")
+        case "compose" where words.count > 1 && words[1] != "compose":
+            return self.containerEffect(of: Array(words.dropFirst()), rest).map { ($0.effect, "compose \(words[1])") }
+        case "stop", "rm", "pause": return (.stops, words.first)
+        case "restart": return (.restarts, words.first)
+        case "start", "run": return (.starts, words.first)
         default: return nil
         }
     }
@@ -221,15 +231,40 @@ struct KnownCommand: Hashable, Sendable {
             }
             return paths.contains { $0.contains("*") && self.isData($0) } ? (.wipes, nil) : nil
         case "mkfs", "wipefs", "shred", "blkdiscard", "fdisk", "sgdisk", "parted", "lvremove", "vgremove":
-            return (.wipes, nil)
+            return self.onlyLists(program, rest) ? nil : (.wipes, nil)
         case let name where name.hasPrefix("mkfs."): return (.wipes, nil)
         case "zpool", "zfs": return rest.first == "destroy" ? (.wipes, "destroy") : nil
         case "dd": return rest.contains { $0.hasPrefix("of=/dev/") && $0 != "of=/dev/null" } ? (.wipes, nil) : nil
-        case "find":
-            let removes = rest.contains("-delete") || rest.contains("rm")
-            return removes && rest.first.map { !self.isScratch($0) } ?? false ? (.wipes, "-delete") : nil
         default: return nil
         }
+    }
+
+    /// Whether a program for partitions only prints them.
+    private static func onlyLists(_ program: String, _ rest: [String]) -> Bool {
+        let options = rest.filter { $0.hasPrefix("-") }
+        switch program {
+        case "fdisk": return options.contains(where: ["-l", "-lu", "-ul", "--list", "-x", "--list-details"].contains)
+        case "sgdisk": return !options.isEmpty && options.allSatisfy(["-p", "--print", "-v", "--verify"].contains)
+        case "wipefs": return options.contains("-n") || options.contains("--no-act")
+        case "parted":
+            var commands = rest.filter { !$0.hasPrefix("-") }.dropFirst()
+            commands = commands.dropFirst(commands.first == "unit" ? 2 : 0)
+            return commands.isEmpty
+                ? options.contains(where: ["-l", "-lm", "-ml", "-ls", "-sl", "--list"].contains)
+                : commands.first == "print" && commands.dropFirst().allSatisfy(["free", "all", "devices"].contains)
+        default: return false
+        }
+    }
+
+    /// Returns what `find` does to the files that it finds; the other effects of `-exec` are those of its commands.
+    private static func searchEffect(of call: ShellCall, _ rest: [String]) -> Found? {
+        let programs = call.withNested.dropFirst().filter { $0.arguments.contains { $0.contains("$") } }
+            .compactMap(\.program)
+        let roots = self.paths(of: "find", rest) ?? []
+        if call.findActions.deletes || programs.contains("rm"), !(rest.prefix(1) + roots).allSatisfy(self.isScratch) {
+            return (.wipes, "-delete")
+        }
+        return programs.contains { EverydayChanges.changesFiles($0, roots) } ? (.changes, "-exec") : nil
     }
 
     private static func paths(of program: String, _ words: [String]) -> [String]? {
@@ -239,7 +274,7 @@ struct KnownCommand: Hashable, Sendable {
             let roots = words.drop(while: ["-H", "-L", "-P"].contains).prefix {
                 !$0.hasPrefix("-") && $0 != "(" && $0 != "!"
             }
-            let others = words.drop { $0 != "rm" }.filter { $0.hasPrefix("/") }
+            let others = words.drop { ShellCall.program($0) != "rm" }.dropFirst().filter { $0.hasPrefix("/") }
             return (roots.isEmpty ? ["."] : Array(roots)) + others
         default: return nil
         }
@@ -292,7 +327,6 @@ struct KnownCommand: Hashable, Sendable {
         case "zkCli", "zookeeper-shell":
             return rest.first { ["deleteall", "rmr", "delete"].contains($0) }.map { (.wipes, $0) }
                 ?? rest.first { ["set", "create", "reconfig"].contains($0) }.map { (.changes, $0) }
-        case "kubectl", "oc": return self.kubernetesEffect(rest)
         case "curl":
             let method = rest.firstIndex { $0 == "-X" || $0 == "--request" }.flatMap { rest.dropFirst($0 + 1).first }
             let changes = ["-XDELETE", "-XPUT", "-XPATCH"].contains { rest.contains($0) }
@@ -301,11 +335,7 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    private static func kubernetesEffect(_ rest: [String]) -> Found? {
-        let options = ["-n", "--namespace", "--context", "-l", "--selector", "-o", "--kubeconfig"]
-        let words = rest.indices.filter { index in
-            !rest[index].hasPrefix("-") && !(index > 0 && options.contains(rest[index - 1]))
-        }.map { rest[$0] }
+    private static func kubernetesEffect(of words: [String], _ rest: [String]) -> Found? {
         guard let verb = words.first, !rest.contains(where: { $0.hasPrefix("--dry-run") && $0 != "--dry-run=none" })
         else {
             return nil

@@ -62,8 +62,8 @@ struct FileConditions {
                 isUnchanged ? nil : ScriptOutline(.arguments(["sh", "-ec", $0]), .init())
             }
             self.needs += validation?.script.map { [(.syntax($0.text), false)] } ?? []
-            let validators = (validation?.uses ?? []).filter { !$0.command.isOptional && !$0.isElevated }
-            for (word, name) in Self.fileTools.map({ ($0, $0) }) + validators.compactMap(\.program)
+            let validators = (validation?.uses ?? []).filter { !$0.command.isOptional }
+            for (word, name) in Self.fileTools.map({ ($0, $0) }) + validators.flatMap(\.sought)
             where !words.contains(name) && !act.setsPath {
                 self.add(program: word, isOpen: isOpen && (word != name || words.contains("install")), earlier)
             }
@@ -79,11 +79,13 @@ struct FileConditions {
         }
         let knowsPath = !act.setsPath
         for use in outline.uses {
-            if let (word, name) = use.program, !use.command.isOptional {
-                // ``StartConditions`` asks about the program of a plain command.
-                if outline.script != nil || isProbe, knowsPath, !use.isElevated, !words.contains(name) {
+            // ``StartConditions`` asks about the program of a plain command.
+            if outline.script != nil || isProbe, knowsPath, !use.command.isOptional {
+                for (word, name) in use.sought where !words.contains(name) {
                     self.add(program: word, isOpen: isOpen && (word != name || words.contains("install")), earlier)
                 }
+            }
+            if let name = use.program?.name, !use.command.isOptional {
                 if !use.isElevated, act.effectClass.isMutating,
                     PrivilegedPrograms.needsRoot(name, use.arguments.compactMap { $0 })
                 {

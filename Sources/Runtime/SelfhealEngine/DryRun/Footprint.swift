@@ -3,6 +3,7 @@
 
 import RunActions
 import RunVocabulary
+import ShellSyntax
 
 /// The files that the commands which a dry run has not executed would have made by now.
 ///
@@ -73,23 +74,40 @@ extension ScriptOutline {
         /// The program as it is written, and its name.
         let program: (word: String, name: String)?
         let arguments: [String?]
-        /// Whether sudo runs it, with other rights and another `PATH`.
+        /// Whether a prefix such as sudo runs it, with other rights and another `PATH`.
         let isElevated: Bool
+        /// The programs that the step's own `PATH` must have: the first prefix, and the program unless it is sought elsewhere.
+        let sought: [(word: String, name: String)]
         let use: PathUse
     }
 
     var uses: [Use] {
         self.commands.map { command in
-            var words = command.words[...]
-            let isElevated = words.first == "sudo"
-            if isElevated {
-                words = words.dropFirst().drop { $0 == "-n" }
-                words = words.dropFirst(words.first == "-u" ? 2 : 0)
+            func program(at index: Int) -> (word: String, name: String)? {
+                (command.words.dropFirst(index).first ?? nil).map { ($0, String($0.split(separator: "/").last ?? "")) }
             }
-            let program = (words.first ?? nil).map { ($0, String($0.split(separator: "/").last ?? "")) }
-            let arguments = Array(words.dropFirst())
-            let use = PathUse(program: words.isEmpty ? "echo" : program?.1 ?? "", arguments, outputs: command.outputs)
-            return Use(command: command, program: program, arguments: arguments, isElevated: isElevated, use: use)
+            let call = ShellCall(arguments: command.words.map { $0 ?? "?" })
+            let end = call.start(afterPrefixesUpTo: .otherUser)
+            // A prefix without a command is the program.
+            let start = end < command.words.count ? end : 0
+            let (prefix, arguments) = (command.words[..<start], Array(command.words.dropFirst(start + 1)))
+            let isElevated = start > call.start(afterPrefixesUpTo: .same)
+            // An unknown word may be an option, and then the next word is no program.
+            let isSought = !isElevated && prefix.allSatisfy { $0?.hasPrefix("PATH=") == false }
+            let sought = (start > 0 && prefix.first != "sudo" ? [0] : []) + (isSought ? [start] : [])
+            return Use(
+                command: command,
+                program: program(at: start),
+                arguments: arguments,
+                isElevated: isElevated,
+                sought: sought.compactMap(program),
+                use: PathUse(
+                    program: command.words.isEmpty ? "echo" : program(at: start)?.name ?? "",
+                    arguments,
+                    outputs: command.outputs,
+                    prefixArguments: Array(prefix.dropFirst())
+                )
+            )
         }
     }
 }

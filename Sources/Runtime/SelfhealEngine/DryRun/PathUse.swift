@@ -44,8 +44,12 @@ struct PathUse {
         program == "cd" || self.writers.contains(program)
     }
 
-    init(program: String, _ arguments: [String?], outputs: [String?]) {
+    init(program: String, _ arguments: [String?], outputs: [String?], prefixArguments: [String?] = []) {
         self.add(program, arguments)
+        // A prefix may make a file too, as `flock` does.
+        if prefixArguments.contains(where: { $0?.contains("/") == true }) {
+            self.guess(prefixArguments)
+        }
         for output in outputs where output?.hasPrefix("/dev/") != true {
             self.write(output)
         }

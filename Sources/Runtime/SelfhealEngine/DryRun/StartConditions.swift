@@ -102,14 +102,12 @@ struct StartConditions {
     }
 
     private static func operand(in words: [String]) -> String? {
-        guard words.count > 1, !words[1].hasPrefix("-") else {
-            return nil
+        let start = ShellCall(arguments: words).start(afterPrefixesUpTo: .same)
+        guard start == 0 else {
+            return words[..<start].contains { $0.hasPrefix("PATH=") } ? nil : words.dropFirst(start).first
         }
-        return switch words[0].split(separator: "/").last {
-        case "sh", "bash", "python3", "perl": words[1].contains("/") ? words[1] : nil
-        case "timeout": words.dropFirst(2).first
-        default: nil
-        }
+        let isInterpreter = ["sh", "bash", "python3", "perl"].contains(words[0].split(separator: "/").last)
+        return words.dropFirst().first.flatMap { isInterpreter && !$0.hasPrefix("-") && $0.contains("/") ? $0 : nil }
     }
 
     /// Whether a text has neither a placeholder nor a reference to a secret.
@@ -153,7 +151,8 @@ struct StartConditions {
         let doubt: String? =
             switch obstacle {
             case .unit where self.mayGetUnit, .program where self.mayGetProgram,
-                .elevatedProgram where self.mayGetProgram:
+                .elevatedProgram where self.mayGetProgram,
+                .operand where self.mayGetProgram && self.operand?.contains("/") == false:
                 "unless an earlier step installs it"
             case .password where self.mayGetRule, .denied where self.mayGetRule: "unless an earlier step allows it"
             case .receipts where self.mayGetReceipts: "unless an earlier step creates it"
