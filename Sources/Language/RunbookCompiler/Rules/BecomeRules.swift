@@ -49,8 +49,14 @@ enum BecomeRules {
         }
     }
 
+    /// Returns the commands that run as the step's user, unlike those after `docker exec` or `$SUDO`.
+    private static func ownCommands(of act: RuleRegion.Action) -> [RuleRegion.Command] {
+        act.commands.filter { !$0.call.isRemote && !$0.call.hasUnknownPrefix }
+    }
+
     private static func peerClient(in act: RuleRegion.Action) -> RuleRegion.Command? {
-        guard let command = act.commands.first(where: { self.peerClients.contains($0.program ?? "") }) else {
+        guard let command = self.ownCommands(of: act).first(where: { self.peerClients.contains($0.program ?? "") })
+        else {
             return nil
         }
         let marks: [StaticString] = [" -U", " -h", "--user", "--host", "://", "user=", "service=", "PG"]
@@ -93,7 +99,7 @@ enum BecomeRules {
         guard let witness = act.nodes?.cel.flatMap({ witnesses[$0.text] }), self.runsAsDefaultUser(act.syntax) else {
             return nil
         }
-        for command in act.commands where !command.call.isRemote && !command.call.hasUnknownPrefix {
+        for command in self.ownCommands(of: act) {
             if let program = command.program, PrivilegedPrograms.needsRoot(program, command.bare.map(\.text)) {
                 return self.missing(
                     "'\(program)' needs root, but the step lacks the 'become' that '\(witness.name.value)' has",
