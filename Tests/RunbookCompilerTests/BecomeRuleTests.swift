@@ -17,6 +17,7 @@ import Testing
         ([root, run(install)], true), ([run(install)], false), ([root, run("sudo, -n, \(install)")], false),
         ([root, run(install, "targets: db")], false), ([root, run(install, "targets: web, become: none")], false),
         ([root, run("systemctl, --user, reload, app")], false), ([root, run("appctl, flush")], false),
+        ([root, run("kubectl, exec, app, --, \(install)")], false),
         (["\(run("set")), undo: { \(run("unset", "become: root")) }"], true),
         (["\(run("redis-cli, CONFIG, REWRITE")), undo: { \(run("unset", "become: root")) }"], false),
         (["\(run("redis-cli, -s, /run/redis.sock, SAVE")), undo: { \(run("unset", "become: root")) }"], true),
