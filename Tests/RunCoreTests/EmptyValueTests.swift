@@ -18,6 +18,10 @@ import Testing
     private static let empty: [String: Fact] = ["name": .string(""), "files": .strings([]), "flags": .strings([])]
     private static let removal = "run: { local: true, command: [rm, '/a/${{ parameters.name }}'], effect: changes }"
 
+    private static func change(of path: String) -> String {
+        "run: { local: true, command: [rm, '${{ \(path) }}'], effect: changes }"
+    }
+
     private static func started(_ action: String, effect: String = "changes") throws -> Transcript {
         let steps = """
               - set: { path: "'/a/' + parameters.name", nothing: "[]" }
@@ -34,7 +38,8 @@ import Testing
         "/a/${{ parameters.name }}", "/a/${{ parameters.name }}/b", "${{ target.data_dir }}/cache",
         "--dir=${{ parameters.name }}/b", "host:${{ parameters.name }}/b", "/a/${{ parameters.name }}*",
         "/a/${{ parameters.name }}${{ target.rack }}", "${{ '/a/' + parameters.name }}", "${{ path }}",
-        "${{ ...['b', parameters.name].map(x, '/a/' + x) }}",
+        "${{ ...['b', parameters.name].map(x, '/a/' + x) }}", "${{ ...['/b', '/a/' + parameters.name] }}",
+        "${{ ['/a', parameters.name].join('/') }}", "${{ '/a/%s'.format([parameters.name]) }}",
     ])
     func `an empty segment refuses a change, and not a read`(word: String) throws {
         let run = try Self.started("command: [purge, \"\(word)\"]")
@@ -133,6 +138,20 @@ import Testing
         #expect(run.finish?.reason.hasSuffix(reason) == true)
     }
 
+    @Test func `a call cannot pass a path with an empty segment to a change`() throws {
+        let called =
+            "runbook: drop\nparameters: { p: { type: string } }\nsteps: [{ \(Self.change(of: "parameters.p")) }]"
+        let steps = "  - call: { runbook: drop, with: { p: \"'/a/' + parameters.name\" } }"
+        var run = try Transcript(
+            runbook(steps, head: Self.head),
+            parameters: Self.empty,
+            calling: ["drop.yaml": called]
+        )
+        #expect(run.binding.refusalToStart?.contains("leaves a segment") == true)
+        try run.start()
+        #expect(run.acts.isEmpty && run.finish?.reason.contains("leaves a segment") == true)
+    }
+
     @Test func `a required input must not be empty`() throws {
         var input = ApprovalInput(name: "ticket", type: DeclaredType(.string))
         #expect(throws: InputProblem.self) { try input.value(of: "") }
@@ -152,6 +171,9 @@ import Testing
             "{ for_each: { as: n, in: brokers }, steps: [{ run: { local: true, command: [rm, '${{ n.data_dir }}/a'], effect: changes } }] }",
             true
         ),
+        ("{ run: { local: true, command: [mkdir], effect: changes }, cleanup: { \(Self.removal) } }", true),
+        ("{ for_each: { as: p, in: \"['/a/' + parameters.name]\" }, steps: [{ \(Self.change(of: "p")) }] }", true),
+        ("{ for_each: { as: p, in: \"['/a/' + parameters.name]\" }, steps: [{ pause: 1s }] }", false),
         ("{ for_each: { as: n, in: none }, steps: [{ pause: 1s }] }", true),
         ("{ for_each: { as: n, in: none }, when: size(none) > 0, steps: [{ pause: 1s }] }", false),
         ("{ if: size(none) > 0, then: [{ for_each: { as: n, in: none }, steps: [{ pause: 1s }] }] }", false),

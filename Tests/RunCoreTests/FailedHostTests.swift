@@ -48,6 +48,11 @@ import Testing
         #expect(run.finish?.outcome == .succeeded && run.finish?.reason.contains("zk2") == true)
     }
 
+    @Test func `a list that only happens to hold the failed node does not reach it`() throws {
+        let list = "steps.unpack.results.map(r, r.target).filter(n, n.name == 'zk2')"
+        #expect(try Self.play(Self.unpack, Self.step("link", on: list)).onFailed == ["unpack"])
+    }
+
     @Test func `a loop's tolerated failure counts too`() throws {
         let loop =
             "for_each: { as: n, in: ensemble, stop_after_failures: 2 }, steps: [{ \(Self.step("unpack", on: "n")) }]"

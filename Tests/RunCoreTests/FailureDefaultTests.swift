@@ -33,6 +33,25 @@ import Testing
         #expect(run.finish?.reason.contains("exit status 3") == true)
     }
 
+    @Test(arguments: [
+        ("then: [{ finish: { outcome: not_needed } }], else: [{ pause: 1s }]", 75, RunOutcome?.some(.notNeeded)),
+        ("then: [{ finish: { outcome: not_needed } }], else: [{ \(tell) }]", 3, .failed),
+        ("then: [{ finish: { outcome: not_needed } }]", 3, .failed),
+        ("then: [{ \(tell), next: continue }]", 3, .failed), ("then: [{ \(tell), next: continue }]", 75, nil),
+        ("then: [{ \(tell) }], else: [{ \(tell), next: continue }]", 75, .failed),
+        ("then: [{ \(tell) }], else: [{ \(tell), next: continue }]", 3, nil),
+    ])
+    func `each branch of a handler has its own ending`(branches: String, status: Int32, outcome: RunOutcome?) throws {
+        let handler = "if_failed: [{ if: \"steps.backup.results[0].exit_status == 75\", \(branches) }]"
+        var run = try Self.started("\(Self.local("backup")), \(handler)", Self.local("expire"))
+        try run.execute(.exited(status: .init(status)))
+        if run.finish == nil {
+            try run.notified()
+        }
+        #expect(run.finish?.outcome == outcome)
+        #expect(run.acts.map(\.summary) == (outcome == nil ? ["backup", "expire"] : ["backup"]))
+    }
+
     @Test func `a handler goes on if it says so, and inside finally`() throws {
         let (backup, expire) = ("\(Self.local("backup")), if_failed: [{ \(Self.tell)", Self.local("expire"))
         let stated = try Self.started("\(backup), next: continue }]", expire)

@@ -59,6 +59,7 @@ import Testing
         "set -eu\n./export-orders | gzip > new.gz\nmv new.gz backup.gz", "a | sudo tee /etc/a", "a | b >>log",
         "#!/bin/bash\nset -e\na | dd of=b", "a | aws s3 cp - s3://b/c", "a | curl -T - http://b/", "a | ssh b 'cat >c'",
         "{ a | b; } >c", "a | (cd b && tar xf -)", "pg_dump a | psql b", "a |\n  b |\n  c >d",
+        "a | tar -C d -xzf -", "a | tar --strip-components=1 -zx",
     ])
     func `a pipe whose output is kept needs pipefail`(script: String) {
         let checked = Self.check(Self.inline(script))
@@ -70,7 +71,8 @@ import Testing
 
     @Test(arguments: [
         "echo a | gzip >b", "printf a | sudo tee b", "a | grep -q b", "a | b >/dev/null 2>log", "a >b | c", "a || b >c",
-        "cat <<END | tee b\na\nEND", "echo 'a | b >c'", "{ x=$(a | b); if a | b; then c; fi; } >d",
+        "a | tar --exclude=x -Cbox -tf -", "cat <<END | tee b\na\nEND", "echo 'a | b >c'",
+        "{ x=$(a | b); if a | b; then c; fi; } >d",
     ])
     func `other pipes need none`(script: String) {
         #expect(Self.findings(Self.check(Self.inline(script))) == [])
@@ -93,6 +95,19 @@ import Testing
     func `a value inside the remote command of ssh is an error`(words: String, isError: Bool) {
         let checked = Self.check("command: [\(words.replacing("VALUE", with: "${{ run.requested_by }}"))]")
         #expect(Self.findings(checked) == (isError ? ["error 473"] : []))
+    }
+
+    @Test(arguments: [
+        ("'rm ' + run.requested_by", true), ("'rm %s'.format([run.requested_by])", true), ("run.requested_by", false),
+        ("'rm ' + (run.requested_by == '' ? 'a' : 'b')", false),
+    ])
+    func `an expression that joins a value to the program is an error`(program: String, isError: Bool) {
+        let checked = Self.check("command: [sh, -c, \"${{ \(program) }}\"]")
+        #expect(Self.findings(checked) == (isError ? ["error 473"] : []))
+    }
+
+    @Test func `a pipe that hides a failed test of a configuration is an error`() {
+        #expect(Self.findings(Self.check(Self.inline("nginx -t | tail -1"), effect: "reads")) == ["error 472"])
     }
 
     // MARK: Waivers

@@ -11,6 +11,8 @@ import ShellSyntax
 /// It renders each text with a mark in the place of every empty value, and looks at the characters around the marks. An
 /// empty string literal is the author's own text, and gets no mark.
 struct EmptySegments {
+    /// The words with which the reason for a path begins.
+    static let lead = "an empty value leaves a segment of the path"
     private static let mark = "\0"
     /// The word that stands for an unknown value, which is refused elsewhere.
     private static let unknown = "unknown"
@@ -45,8 +47,7 @@ struct EmptySegments {
             return nil
         }
         if let index = marked.firstIndex(where: { $0.contains(where: Self.hasEmptySegment) }) {
-            let path = String(templates[index].text.prefix(200)).printable
-            return "an empty value leaves a segment of the path '\(path)' empty"
+            return Self.reason(about: templates[index].text)
         }
         var arguments = Array(marked.prefix(words.count).joined())
         var variables = Array(zip(environment.map(\.name), marked.dropFirst(words.count).map { $0.joined() }))
@@ -70,7 +71,21 @@ struct EmptySegments {
         return nil
     }
 
+    /// Returns the reason that a loop or a call is refused for a path that it passes to its steps, or `nil`.
+    func refusal(ofPassing expression: CELExpression) -> String? {
+        guard expression.text.utf8.contains(UInt8(ascii: "/")), self.isKnown(expression) else {
+            return nil
+        }
+        let isList = if case .list = self.context.evaluate(expression, with: self.extra) { true } else { false }
+        let texts = isList ? self.markedElements(of: expression) : [self.marked(expression, depth: 0)]
+        return texts.contains(where: Self.hasEmptySegment) ? Self.reason(about: expression.text) : nil
+    }
+
     // MARK: Texts
+
+    private static func reason(about path: String) -> String {
+        "\(self.lead) '\(String(path.prefix(200)).printable)' empty"
+    }
 
     private static func hasEmptySegment(in text: String) -> Bool {
         let pieces = text.utf8.split(separator: 0, omittingEmptySubsequences: false)
@@ -114,12 +129,12 @@ struct EmptySegments {
     }
 
     private func markedElements(of list: CELExpression) -> [String] {
-        guard self.isKnown(list), case .list(let elements) = self.context.evaluate(list, with: self.extra) else {
+        guard self.isKnown(list) else {
             return [Self.unknown]
         }
         guard case .macro(let macro) = list.root.kind, macro.name == .map, macro.predicate == nil, let body = macro.body
         else {
-            return elements.map { Self.marked($0) }
+            return self.markedElements(of: list.root, depth: 0, self.evaluator(of: list))
         }
         let variables = CELActivation(self.context.variables(of: list, with: self.extra))
         var inspector = CELInspector(list, variables, hostFunctions: self.context.pinned.functions)
@@ -130,10 +145,25 @@ struct EmptySegments {
         return texts
     }
 
-    private func marked(_ expression: CELExpression, depth: Int) -> String {
-        self.marked(expression.root, depth: depth) { node in
-            self.context.evaluate(node === expression.root ? expression : expression.part(node), with: self.extra)
+    private func markedElements(of list: CELNode, depth: Int, _ evaluate: (CELNode) -> CELValue) -> [String] {
+        guard case .list(let elements) = evaluate(list) else {
+            return [Self.unknown]
         }
+        switch list.kind {
+        case .list(let nodes) where nodes.count == elements.count:
+            return nodes.map { self.marked($0, depth: depth, evaluate) }
+        case .binary(.add, let left, let right):
+            return [left, right].flatMap { self.markedElements(of: $0, depth: depth, evaluate) }
+        default: return elements.map { Self.marked($0) }
+        }
+    }
+
+    private func evaluator(of expression: CELExpression) -> (CELNode) -> CELValue {
+        { self.context.evaluate($0 === expression.root ? expression : expression.part($0), with: self.extra) }
+    }
+
+    private func marked(_ expression: CELExpression, depth: Int) -> String {
+        self.marked(expression.root, depth: depth, self.evaluator(of: expression))
     }
 
     private func marked(_ node: CELNode, depth: Int, _ evaluate: (CELNode) -> CELValue) -> String {
@@ -147,6 +177,20 @@ struct EmptySegments {
             return self.marked(left, depth: depth, evaluate) + self.marked(right, depth: depth, evaluate)
         case .conditional(let condition, let yes, let no):
             return self.marked(evaluate(condition) == .bool(true) ? yes : no, depth: depth, evaluate)
+        case .call(let call) where call.name == "join":
+            let separator = call.arguments.first.map { evaluate($0).text } ?? ""
+            let parts = call.receiver.map { self.markedElements(of: $0, depth: depth, evaluate) } ?? []
+            return parts.isEmpty ? Self.marked(value) : parts.joined(separator: separator)
+        case .call(let call) where call.name == "format":
+            let pieces = call.receiver.map { evaluate($0).text }?.split(
+                separator: "%s",
+                omittingEmptySubsequences: false
+            )
+            let values = call.arguments.flatMap { self.markedElements(of: $0, depth: depth, evaluate) }
+            guard let pieces, pieces.count == values.count + 1 else {
+                return Self.marked(value)
+            }
+            return zip(pieces, values + [""]).map { String($0) + $1 }.joined()
         case .global(let name) where depth < Self.variableLimit && text.utf8.contains(UInt8(ascii: "/")):
             let source = self.context.expressions(assignedTo: name).first { self.context.evaluate($0) == value }
             return source.map { self.marked($0, depth: depth + 1) } ?? text

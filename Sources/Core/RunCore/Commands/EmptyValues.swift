@@ -39,6 +39,22 @@ extension RunContext {
             ?? segments.refusal(of: action).map { .refuses($0) }
     }
 
+    /// Returns the reason that a loop or a call with a change is refused for an empty segment in a path that it passes on.
+    func emptySegment(
+        passedBy state: PlanState,
+        isKnown: @escaping (CELExpression) -> Bool = { _ in true }
+    ) -> String? {
+        let passed: [Expression] =
+            switch state.action {
+            case .forEach(let loop): [loop.elements]
+            case .call(let call): call.arguments.map(\.value)
+            default: []
+            }
+        let segments = EmptySegments(context: self, extra: [:], isKnown: isKnown)
+        let reason = passed.lazy.compactMap { segments.refusal(ofPassing: $0.cel) }.first
+        return reason != nil && self.plan.holds(in: state) { $0.action.effect?.isMutating ?? false } ? reason : nil
+    }
+
     /// Returns the targets of a step that have something to act on, or its completion if none has.
     mutating func targetsWithWork(
         among nodes: [NodeName],

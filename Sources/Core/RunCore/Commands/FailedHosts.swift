@@ -87,7 +87,7 @@ extension RunContext {
         let arguments = around.flatMap { id -> [Expression] in
             if case .call(let call) = self.plan[id].action { call.arguments.map(\.value) } else { [] }
         }
-        let sources = self.plan.steps(readBy: arguments + [list].compactMap { $0 })
+        let sources = self.plan.steps(judgedBy: arguments + [list].compactMap { $0 })
         return failed.filter { node in !sources.contains { self.failedHosts.steps[node] == $0 } }
     }
 
@@ -145,13 +145,15 @@ extension Plan {
         }
     }
 
-    /// Returns the steps whose results these expressions read, directly or through variables.
-    fileprivate func steps(readBy expressions: [Expression]) -> Set<StepName> {
+    /// Returns the steps whose failures these expressions select by, directly or through variables.
+    fileprivate func steps(judgedBy expressions: [Expression]) -> Set<StepName> {
         let variables = self.states.flatMap { _, state -> [NamedExpression] in
             if case .set(let values) = state.action { values } else { [] }
         }
         var (steps, seen, pending) = (Set<StepName>(), Set<String>(), expressions)
+        var readsOutcome = false
         while let expression = pending.popLast() {
+            readsOutcome = readsOutcome || expression.cel.root.readsOutcome
             for path in expression.cel.referencedPaths.map(\.path) {
                 if path.count > 1, path[0] == "steps" {
                     steps.insert(StepName(path[1]))
@@ -160,6 +162,18 @@ extension Plan {
                 }
             }
         }
-        return steps
+        return readsOutcome ? steps : []
+    }
+}
+
+extension CELNode {
+    /// Whether it reads a field that tells a failed result from the others.
+    fileprivate var readsOutcome: Bool {
+        if case .select(let selection) = self.kind,
+            ["succeeded", "outcome", "exit_status", "problem"].contains(selection.field)
+        {
+            return true
+        }
+        return self.children.contains(where: \.readsOutcome)
     }
 }

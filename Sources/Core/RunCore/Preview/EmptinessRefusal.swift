@@ -26,7 +26,7 @@ extension RunBinding {
                 return nil
             }
             let runbook = step.caller.map { " of the called runbook '\($0.runbook)'" } ?? ""
-            let isLoop = if case .forEach = step.state.action { true } else { false }
+            let isLoop = if case .forEach = step.state.action { !reason.hasPrefix(EmptySegments.lead) } else { false }
             return EmptinessRefusal(
                 place: step.caller?.place ?? step.state.place,
                 message: "the step '\(step.state.words)'\(runbook) would be refused: \(reason)",
@@ -41,6 +41,9 @@ extension PlanPreview {
     func emptiness(of state: PlanState, _ targets: TargetPreview?) -> String? {
         guard state.routes.refused == state.routes.failed, state.routes.refused != state.routes.succeeded else {
             return nil
+        }
+        if let reason = self.context.emptySegment(passedBy: state, isKnown: { [renderer] in renderer.isKnown($0) }) {
+            return reason
         }
         switch state.action {
         case .run(let action): return self.renderer.emptyValue(in: action, targets)

@@ -166,6 +166,9 @@ package struct GateReach: Sendable {
     }
 
     private func alwaysReaches(_ gate: StateID, inside step: PlanPreview.Decision) -> Bool {
+        if let cleanup = step.state.cleanup, self.alwaysReaches(gate, in: cleanup) {
+            return true
+        }
         switch step.state.action {
         case .call(let call):
             // The caller can succeed after any ending of the called runbook.

@@ -43,7 +43,7 @@ struct CallMachine: Hashable, Sendable {
             let isNode = if case .node = kind { true } else { false }
             return context.decideArgument(expression, isNode: isNode)
         }
-        if let reason = Self.refusal(of: frame, action, context) {
+        if let reason = Self.refusal(of: frame, action, context) ?? context.emptySegment(passedBy: step.planned.state) {
             return StepCompletion(.refused, reason: reason)
         }
         let runbook = RunbookMachine(action.regions, prefix: "\(step.key)/", frame: frame, startedAt: context.now)

@@ -151,6 +151,9 @@ extension StepMachine {
         if elements.isEmpty, let reason = context.refusal(ofLoopOver: action.elements) {
             return StepCompletion(.refused, reason: reason)
         }
+        if let reason = context.emptySegment(passedBy: self.planned.state) {
+            return StepCompletion(.refused, reason: reason)
+        }
         let serial: TargetCount?
         do throws(ComputedKeyProblem) {
             // An empty loop is skipped, even if its `serial` is computed from the number of elements.

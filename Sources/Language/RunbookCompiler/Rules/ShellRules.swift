@@ -84,7 +84,11 @@ enum ShellRules {
         }
         if !isRead, let range = shell.firstUncheckedValidator {
             let message = "the pipe hides the exit status of this check, so the step succeeds even if the check fails"
-            found.append(.advice(code, message, at: shell.span(range), help: "remove the pipe, or \(pipefail)"))
+            let (span, help) = (shell.span(range), "remove the pipe, or \(pipefail)")
+            found.append(
+                shell.isInline
+                    ? .waivableError(code, message, at: span, help: help) : .advice(code, message, at: span, help: help)
+            )
         }
         return found
     }
@@ -134,7 +138,7 @@ enum ShellRules {
         let plain = parameters.filter { [.int, .bool, .duration, .choice].contains($0.kind?.value) }
         let names = Set(plain.map { "parameters.\($0.name.value)" } + ["run.id"])
         // A program that is one value is meant to be code.
-        for word in words where words.count > 1 || word.cel?.soleExpression == nil {
+        for word in words where words.count > 1 || word.cel?.soleExpression?.root.joinsValueToText != false {
             let value = word.cel?.interpolations.first { !names.contains($0.expression.text.filter { $0 != " " }) }
             if let value {
                 let message = "the shell parses this value, so a space splits it and a ';' runs a command"
@@ -142,5 +146,26 @@ enum ShellRules {
             }
         }
         return []
+    }
+}
+
+extension CELNode {
+    /// Whether it puts a value into a written text, as in `'rm ' + name`.
+    fileprivate var joinsValueToText: Bool {
+        switch self.kind {
+        case .conditional(_, let yes, let no): return yes.joinsValueToText || no.joinsValueToText
+        case .binary(.add, _, _): return self.hasLeaf(isLiteral: true) && self.hasLeaf(isLiteral: false)
+        case .call(let call) where call.name == "format" || call.name == "join": return self.hasLeaf(isLiteral: false)
+        default: return false
+        }
+    }
+
+    private func hasLeaf(isLiteral: Bool) -> Bool {
+        switch self.kind {
+        case .literal: isLiteral
+        case .global, .local: !isLiteral
+        case .conditional(_, let yes, let no): yes.hasLeaf(isLiteral: isLiteral) || no.hasLeaf(isLiteral: isLiteral)
+        default: self.children.contains { $0.hasLeaf(isLiteral: isLiteral) }
+        }
     }
 }

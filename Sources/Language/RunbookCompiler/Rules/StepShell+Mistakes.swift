@@ -190,7 +190,10 @@ extension ShellCommand {
         case "dd": return arguments.contains { $0.hasPrefix("of=") && Self.isFile(String($0.dropFirst(3))) }
         case "tar":
             let mode = arguments.first ?? ""
-            return !mode.hasPrefix("--") && mode.contains("x") || arguments.contains { $0 == "-x" || $0 == "--extract" }
+            let options = arguments.filter { $0.hasPrefix("-") } + (mode.hasPrefix("-") ? [] : ["-" + mode])
+            return options.contains { word in
+                word == "--extract" || word == "--get" || word.dropFirst().prefix { !"-CTX".contains($0) }.contains("x")
+            }
         case "gpg", "age", "openssl", "zstd", "sort":
             return arguments.contains { ["-o", "--output", "-out"].contains($0) }
         case "curl": return arguments.contains { $0.hasSuffix("@-") || ["-T", "-T-", "--upload-file"].contains($0) }

@@ -24,6 +24,8 @@ indirect enum Block: Sendable {
         var ifFalse: Route?
         /// See ``ChooseSyntax/failsIfFalse``.
         var failsIfFalse = false
+        /// Whether it is the last step of a route or of one of its branches, and says how that ends.
+        var endsRoute = false
     }
 
     /// The value of a key such as `if_failed`.
@@ -39,7 +41,7 @@ indirect enum Block: Sendable {
         let key: SourceSpan
         let kind: Kind
         var continues = false
-        /// Whether the list fails after its steps, because they do not say how they end.
+        /// Whether the list fails after its steps, because not all of their branches say how they end.
         var failsAfterwards = false
 
         var steps: [Block] {

@@ -98,12 +98,12 @@ extension RunbookParser {
             guard cannotContinue == nil, key.text != "if_unknown" else {
                 return Block.Route(key: key.span, kind: .steps(steps))
             }
-            let isStated = self.sink.runbook?.names.isWritten("continue") != true && steps.removeFinalContinue()
+            let ending = steps.markEndings(readsContinue: self.sink.runbook?.names.isWritten("continue") != true)
             return Block.Route(
                 key: key.span,
                 kind: .steps(steps),
-                continues: isStated,
-                failsAfterwards: !isStated && !steps.statesEnding && self.sink.runbook?.isInEnding != true
+                continues: ending.continues,
+                failsAfterwards: !ending.areAllStated && self.sink.runbook?.isInEnding != true
             )
         case .mapping: return Block.Route(key: key.span, kind: .steps(self.escalation(pair, of: owner, reader)))
         case .scalar: break

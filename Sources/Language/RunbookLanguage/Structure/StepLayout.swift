@@ -17,6 +17,8 @@ struct StepLayout {
         var phases: [String] = []
         var ifFailed: RouteSyntax?
         var ifUnknown: Name?
+        /// Where the innermost route goes on, after a step that says how it ends.
+        var afterRoute: Name?
     }
 
     /// The steps in their final order, each with the name of the step that follows it by default.
@@ -86,7 +88,8 @@ struct StepLayout {
         for index in blocks.indices {
             let following = blocks[(index + 1)...].entry ?? next
             switch blocks[index] {
-            case .step(let step): self.add(step, before: following, around)
+            case .step(let step):
+                self.add(step, before: step.endsRoute ? around.afterRoute ?? following : following, around)
             case .group(let title, let inner, let defaults):
                 var around = around
                 around.phases.append(title)
@@ -138,6 +141,8 @@ struct StepLayout {
         }
         let fail = Name(ListExit.fail, at: route.key)
         let after = next.map { route.failsAfterwards ? fail : $0 }
+        var around = around
+        around.afterRoute = next
         self.add(route.steps, before: after ?? (last.alwaysLeaves ? fail : self.escalate(at: route.key)), around)
     }
 
