@@ -110,6 +110,11 @@ import Testing
         #expect(Self.findings(Self.check(Self.inline("nginx -t | tail -1"), effect: "reads")) == ["error 472"])
     }
 
+    @Test func `two names may be ordered`() {
+        let checked = Self.check("command: [a, \"${{ {'name': 'a'}.name < {'name': run.id}.name }}\"]")
+        #expect(Self.findings(checked) == [])
+    }
+
     // MARK: Waivers
 
     private static let mistakes: [(UInt16, String)] = [

@@ -12,7 +12,9 @@ extension RunbookCompiler {
     /// Reports `<` and `>` between texts, by which `100%` is less than `90%`.
     mutating func checkTextOrder(_ cel: CELExpression, _ scope: TypeScope, _ span: (Range<Int>) -> SourceSpan) {
         guard cel.text.holds("<") || cel.text.holds(">"),
-            let range = cel.textOrderings(in: scope.environment(for: cel)).first
+            let range = cel.textOrderings(in: scope.environment(for: cel)).first(where: {
+                !cel.root.ordersNames(at: $0)
+            })
         else {
             return
         }
@@ -81,5 +83,17 @@ extension Plan {
             return (given, parameter?.isFixed ?? false)
         case .field, .computed: return ([], false)
         }
+    }
+}
+
+extension CELNode {
+    /// Whether the comparison at a range has a name on both sides, which are meant to be ordered as texts.
+    fileprivate func ordersNames(at range: Range<Int>) -> Bool {
+        if self.range == range, case .binary(_, let left, let right) = self.kind {
+            return [left, right].allSatisfy {
+                if case .select(let side) = $0.kind { side.field == "name" } else { false }
+            }
+        }
+        return self.children.contains { $0.ordersNames(at: range) }
     }
 }
