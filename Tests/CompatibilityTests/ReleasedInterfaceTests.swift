@@ -22,6 +22,13 @@ import Testing
         ["bootstrap", "command_config", "kafka_bin", "kafka_tools_local"].map { "setting \(runbook) \($0) " }
     }
 
+    /// The parameters that were text, and what they are now.
+    private static let retyped = Dictionary(
+        uniqueKeysWithValues: ["ansible", "awx_job"].map {
+            ("parameter \($0) nodes string", "parameter \($0) nodes nodes")
+        }
+    )
+
     /// The released test files that need an upgrade step.
     private static let outdatedTests: Set<String> = [
         "broker_disk_full.test.yaml", "under_replicated_partitions.test.yaml",
@@ -43,7 +50,8 @@ import Testing
         let current = Set(listing.output.split(separator: "\n"))
         let missing = manifest.split(separator: "\n").filter { item in
             // The items of a runbook have its name as their second word.
-            !current.contains(item) && !Self.removedRunbooks.contains(String(item.split(separator: " ")[1]))
+            !current.contains(Self.retyped[String(item)]?[...] ?? item)
+                && !Self.removedRunbooks.contains(String(item.split(separator: " ")[1]))
                 && !Self.removedSettings.contains { item.hasPrefix($0) }
         }
         #expect(missing == [], "The manual shows these. Keep them, or list the removal here and in CHANGELOG.md.")
