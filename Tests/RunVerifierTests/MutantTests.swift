@@ -93,7 +93,7 @@ import Testing
             name: "a broker is restarted instead of started",
             runbook: cascade,
             old: "run: { targets: node, service: kafka, do: start }",
-            new: "run: { targets: brokers, service: kafka, do: stop }",
+            new: "run: { targets: brokers, service: kafka, do: stop, batch: { max_failures: 0 } }",
             breaks: "the run takes down at most 0 of 'brokers'"
         ),
         Mutant(
