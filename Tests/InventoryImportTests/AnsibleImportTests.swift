@@ -133,7 +133,8 @@ import Testing
     @Test func `group_vars override the inventory's group variables but not a host's`() throws {
         let imported = try Imported(Self.ini, groupVariables: ["all.yml": "tier: file", "gone.yml": "a: b"])
         #expect(try imported.node("edge").labels["tier"] == "file" && imported.nodes[3].labels["tier"] == "front")
-        #expect(imported.omissions.map(\.place.path) == ["gone.yml"])
+        #expect(imported.omissions.map(\.place.path) == ["gone.yml", "hosts"])
+        #expect(imported.omissions.last?.reason.contains("all.yml") == true)
     }
 
     @Test func `the JSON of ansible-inventory is read, with a jump host`() throws {

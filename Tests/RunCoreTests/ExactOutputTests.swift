@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("size(moves)", "150"), ("'t-0' in moves", "true"), ("'t-120' in moves", "(unknown: a probe keeps only"),
+        ("size(moves)", "150"), ("'t-0' in moves", "true"), ("'t-120' in moves", "(incomplete output)"),
         ("moves.slice(0, [100, size(moves)].min())[99]", "t-99"), ("moves.join(' ')", "t-99 and 50 more"),
     ])
     func `a cut list has its size, and unknown entries`(expression: String, shown: String) throws {
