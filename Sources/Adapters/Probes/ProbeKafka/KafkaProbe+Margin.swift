@@ -16,6 +16,6 @@ extension KafkaProbe {
         guard report.serving != false, report.atMinISR != 0 else {
             return 0
         }
-        return report.id == nil ? report.atMinISR : report.partitionsKept
+        return report.partitionsKept
     }
 }

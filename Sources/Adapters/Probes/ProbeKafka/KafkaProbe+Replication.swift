@@ -320,7 +320,7 @@ extension KafkaReport {
                 let isAtMinimum = partition.inSync == minimum && partition.replicas > minimum
                 atMinimum += isAtMinimum ? 1 : 0
                 // An offline partition still lists its last leader as in sync, but already refuses writes.
-                kept += isAtMinimum && partition.isMemberInSync && !partition.isOffline ? 1 : 0
+                kept += isAtMinimum && (partition.isMemberInSync || self.id == nil) && !partition.isOffline ? 1 : 0
                 underMinimum += partition.inSync < minimum ? 1 : 0
                 needAll += partition.replicas > 1 && partition.replicas <= minimum ? 1 : 0
             }

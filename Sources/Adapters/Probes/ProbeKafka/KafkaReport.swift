@@ -43,7 +43,7 @@ package struct KafkaReport: Hashable, Sendable {
     package var hostedReplicas: Int?
     /// Replicated partitions whose `min.insync.replicas` is all of their replicas, so that any restart blocks their writes.
     package var needAllReplicas: Int?
-    /// The partitions of ``atMinISR`` that have this broker in sync.
+    /// The partitions of ``atMinISR`` that have this broker in sync, or may have if its id is unknown.
     var partitionsKept: Int?
     package var singleReplicaTopics: [String]?
     package var offlinePartitions: [String]?
