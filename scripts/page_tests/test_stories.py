@@ -278,12 +278,20 @@ def leads(member: str) -> bool:
 
 
 class ConcurrentSuite(unittest.TestSuite):
-    """Runs all stories at once, because they mostly wait."""
+    """Runs the stories at once, because they mostly wait.
+
+    The mass failure comes afterwards. Beside the others, its daemon gets too little CPU time for its twelve nodes, and
+    rightly warns that its probe results are old.
+    """
 
     def run(self, result: unittest.TestResult, debug: bool = False) -> unittest.TestResult:
+        stories = [test for test in self if isinstance(test, Story)]
+        last = [test for test in stories if test.id().endswith(".test_mass_failure")]
         with ThreadPoolExecutor(self.countTestCases()) as pool:
-            for future in [pool.submit(test.run, result) for test in self if isinstance(test, Story)]:
+            for future in [pool.submit(test.run, result) for test in stories if test not in last]:
                 future.result()
+        for test in last:
+            test.run(result)
         return result
 
 
