@@ -91,6 +91,15 @@ import Testing
         #expect(Self.codes(["\(Self.change), undo: { \(Self.change) }", Self.reading(script)]) == [])
     }
 
+    @Test(arguments: [
+        ("/tmp/work", false), ("/srv/shop/tmp", false), ("/srv/shop/.cache/pages", false), ("/opt/__pycache__", false),
+        ("/tmp/../srv", true), ("/srv/run/orders", true), ("/srv/cachet", true), ("/etc/shop.tmpl", true),
+    ])
+    func `deleting a directory wipes it, unless it is temporary or a cache`(path: String, wipes: Bool) {
+        let removal = "run: { local: true, command: [rm, -rf, \(path)], effect: changes }"
+        #expect(Self.codes([removal]).contains(402) == wipes)
+    }
+
     @Test func `steps that follow the rules are not reported`() {
         let tolerant = Self.roll("pause: 1s", "probe: { targets: zk, tcp: { port: 1 } }")
         let careful = ["\(Self.stop), require: 'size(zk.filter(n, n.serving)) > quorum(zk)'"]

@@ -349,4 +349,14 @@ extension CELNode {
         default: self.children.allSatisfy(\.isConstant)
         }
     }
+
+    /// Whether this node or one below it meets a condition.
+    package func contains(where isMet: (CELNode) -> Bool) -> Bool {
+        isMet(self) || self.children.contains { $0.contains(where: isMet) }
+    }
+
+    /// Whether it selects one of the fields from any record.
+    package func selects(anyOf fields: Set<String>) -> Bool {
+        self.contains { if case .select(let selection) = $0.kind { fields.contains(selection.field) } else { false } }
+    }
 }

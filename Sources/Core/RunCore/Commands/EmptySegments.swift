@@ -11,8 +11,6 @@ import ShellSyntax
 /// It renders each text with a mark in the place of every empty value, and looks at the characters around the marks. An
 /// empty string literal is the author's own text, and gets no mark.
 struct EmptySegments {
-    /// The words with which the reason for a path begins.
-    static let lead = "an empty value leaves a segment of the path"
     private static let mark = "\0"
     /// The word that stands for an unknown value, which is refused elsewhere.
     private static let unknown = "unknown"
@@ -84,7 +82,7 @@ struct EmptySegments {
     // MARK: Texts
 
     private static func reason(about path: String) -> String {
-        "\(self.lead) '\(String(path.prefix(200)).printable)' empty"
+        "an empty value leaves a segment of the path '\(String(path.prefix(200)).printable)' empty"
     }
 
     private static func hasEmptySegment(in text: String) -> Bool {

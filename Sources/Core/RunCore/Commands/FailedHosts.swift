@@ -151,9 +151,10 @@ extension Plan {
             if case .set(let values) = state.action { values } else { [] }
         }
         var (steps, seen, pending) = (Set<StepName>(), Set<String>(), expressions)
+        let outcomeFields: Set = ["succeeded", "outcome", "exit_status", "problem"]
         var readsOutcome = false
         while let expression = pending.popLast() {
-            readsOutcome = readsOutcome || expression.cel.root.readsOutcome
+            readsOutcome = readsOutcome || expression.cel.root.selects(anyOf: outcomeFields)
             for path in expression.cel.referencedPaths.map(\.path) {
                 if path.count > 1, path[0] == "steps" {
                     steps.insert(StepName(path[1]))
@@ -163,17 +164,5 @@ extension Plan {
             }
         }
         return readsOutcome ? steps : []
-    }
-}
-
-extension CELNode {
-    /// Whether it reads a field that tells a failed result from the others.
-    fileprivate var readsOutcome: Bool {
-        if case .select(let selection) = self.kind,
-            ["succeeded", "outcome", "exit_status", "problem"].contains(selection.field)
-        {
-            return true
-        }
-        return self.children.contains(where: \.readsOutcome)
     }
 }

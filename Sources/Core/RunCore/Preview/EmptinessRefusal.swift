@@ -13,6 +13,12 @@ package struct EmptinessRefusal: Hashable, Sendable {
     package let isOfSelection: Bool
 }
 
+/// The reason that an empty value or selection refuses a step.
+struct Emptiness: Hashable, Sendable {
+    let reason: String
+    var isOfSelection = false
+}
+
 extension RunBinding {
     /// The steps for which the run is refused before it starts, in runbook order.
     package var emptinessRefusals: [EmptinessRefusal] {
@@ -22,15 +28,14 @@ extension RunBinding {
         }
         let reach = GateReach(of: self, preview)
         return preview.steps.enumerated().compactMap { position, step -> EmptinessRefusal? in
-            guard let reason = step.emptiness, reach.isNeededToSucceed(stepAt: position) else {
+            guard let emptiness = step.emptiness, reach.isNeededToSucceed(stepAt: position) else {
                 return nil
             }
             let runbook = step.caller.map { " of the called runbook '\($0.runbook)'" } ?? ""
-            let isLoop = if case .forEach = step.state.action { !reason.hasPrefix(EmptySegments.lead) } else { false }
             return EmptinessRefusal(
                 place: step.caller?.place ?? step.state.place,
-                message: "the step '\(step.state.words)'\(runbook) would be refused: \(reason)",
-                isOfSelection: isLoop
+                message: "the step '\(step.state.words)'\(runbook) would be refused: \(emptiness.reason)",
+                isOfSelection: emptiness.isOfSelection
             )
         }
     }
@@ -38,25 +43,28 @@ extension RunBinding {
 
 extension PlanPreview {
     /// Returns the reason that an empty value or selection refuses a step, unless the step has a route for that.
-    func emptiness(of state: PlanState, _ targets: TargetPreview?) -> String? {
+    func emptiness(of state: PlanState, _ targets: TargetPreview?) -> Emptiness? {
         guard state.routes.refused == state.routes.failed, state.routes.refused != state.routes.succeeded else {
             return nil
         }
         if let reason = self.context.emptySegment(passedBy: state, isKnown: { [renderer] in renderer.isKnown($0) }) {
-            return reason
+            return Emptiness(reason: reason)
         }
         switch state.action {
-        case .run(let action): return self.renderer.emptyValue(in: action, targets)
+        case .run(let action): return self.renderer.emptyValue(in: action, targets).map { Emptiness(reason: $0) }
         case .forEach(let loop):
             let selections = loop.elements.cel.freeNames.filter { self.context.selection($0) != nil }
-            return self.selections.isSuperset(of: selections) ? self.context.refusal(ofLoopOver: loop.elements) : nil
+            guard self.selections.isSuperset(of: selections) else {
+                return nil
+            }
+            return self.context.refusal(ofLoopOver: loop.elements).map { Emptiness(reason: $0, isOfSelection: true) }
         case .call(let call):
             return call.arguments.lazy.compactMap { argument -> String? in
                 guard self.knownValue(of: argument.value) == .string("") else {
                     return nil
                 }
                 return call.parameters.first { $0.name == argument.name }?.textProblem(with: .string(""))
-            }.first
+            }.first.map { Emptiness(reason: $0) }
         case .probe, .wait, .request, .approve, .confirm, .notify, .choose, .parallel, .set, .pause, .finish: return nil
         }
     }

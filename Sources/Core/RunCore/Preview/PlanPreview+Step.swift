@@ -36,7 +36,7 @@ extension PlanPreview {
         /// The reason that a computed `batch` or `serial` is certain to refuse the step.
         package var refusal: String?
         /// The reason that an empty value or selection refuses it, in a preview that covers all runs.
-        var emptiness: String?
+        var emptiness: Emptiness?
         /// The duration if everything succeeds.
         package var best: Milliseconds
         /// The worst-case duration, or ``PlanPreview/endless`` if it is unbounded.

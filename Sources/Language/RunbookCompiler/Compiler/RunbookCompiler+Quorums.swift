@@ -42,11 +42,6 @@ extension CELNode {
     }
 
     private var readsHealth: Bool {
-        if case .select(let selection) = self.kind,
-            ["serving", "health", "answered", "problem"].contains(selection.field)
-        {
-            return true
-        }
-        return self.children.contains(where: \.readsHealth)
+        self.selects(anyOf: ["serving", "health", "answered", "problem"])
     }
 }

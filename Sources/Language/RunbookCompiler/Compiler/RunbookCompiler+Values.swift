@@ -89,11 +89,13 @@ extension Plan {
 extension CELNode {
     /// Whether the comparison at a range has a name on both sides, which are meant to be ordered as texts.
     fileprivate func ordersNames(at range: Range<Int>) -> Bool {
-        if self.range == range, case .binary(_, let left, let right) = self.kind {
+        self.contains { node in
+            guard node.range == range, case .binary(_, let left, let right) = node.kind else {
+                return false
+            }
             return [left, right].allSatisfy {
                 if case .select(let side) = $0.kind { side.field == "name" } else { false }
             }
         }
-        return self.children.contains { $0.ordersNames(at: range) }
     }
 }

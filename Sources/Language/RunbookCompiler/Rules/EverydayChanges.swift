@@ -33,13 +33,17 @@ enum EverydayChanges {
         ["tmp"], ["dev"], ["run"], ["var", "tmp"], ["var", "run"], ["var", "lock"],
     ]
 
-    /// Whether a word is an absolute path outside the places where a read keeps its own temporary files.
-    private static func isLasting(_ word: String) -> Bool {
-        let parts = word.split(separator: "/")
-        let isTemporary =
+    /// Whether a path lies in one of the places where programs keep their temporary files.
+    static func isTemporary(_ path: String) -> Bool {
+        let parts = path.split(separator: "/")
+        let isInside =
             self.temporaryDirectories.contains { parts.starts(with: $0) } || parts.contains("scratch")
             || parts.contains { $0.hasSuffix(".tmp") || $0.hasSuffix(".lock") || $0.contains(".tmp.") }
-        return word.hasPrefix("/") && (!isTemporary || parts.contains(".."))
+        return isInside && !parts.contains("..")
+    }
+
+    private static func isLasting(_ word: String) -> Bool {
+        word.hasPrefix("/") && !self.isTemporary(word)
     }
 
     /// The words with which SQL runs a string.

@@ -305,8 +305,9 @@ struct KnownCommand: Hashable, Sendable {
         guard !self.isData(path) else {
             return false
         }
-        let marks = ["/tmp/", "/dev/shm/", "/run/", "cache", "scratch", ".tmp"]
-        return path.hasPrefix("$") || marks.contains { path.contains($0) }
+        // Applications have such directories of their own, such as `/srv/shop/tmp` and `__pycache__`.
+        let isDisposable = path.split { !$0.isLetter }.contains { $0 == "tmp" || $0.hasSuffix("cache") }
+        return path.hasPrefix("$") || EverydayChanges.isTemporary(path) || isDisposable && !path.contains("..")
     }
 
     // MARK: Clusters
