@@ -22,9 +22,9 @@ package struct RunSecrets: Sendable {
 
     private let parameters: [String: Secret<String>]
     private let configured: ConfiguredSecrets
-    /// Whether the steps can send any secret, in which case no receipt keeps output.
-    private let canSendSecrets: Bool
-    private let mask: SecretMask
+    private let hasGivenSecrets: Bool
+    /// Shared by all copies of this value.
+    private let made: MadeSecrets
     /// Computes a keyed fingerprint; without it, a retry takes every secret as changed.
     package var fingerprint: (@Sendable (String) -> String)?
 
@@ -44,8 +44,31 @@ package struct RunSecrets: Sendable {
         let own = (Array(parameters.values) + usable).map { $0.reveal() }
         self.parameters = parameters
         self.configured = configured
-        self.canSendSecrets = !own.isEmpty
-        self.mask = SecretMask(own + unrelated.map { $0.reveal() }.filter { $0.utf8.count >= Self.shortestUnrelated })
+        self.hasGivenSecrets = !own.isEmpty
+        self.made = MadeSecrets(
+            masking: own + unrelated.map { $0.reveal() }.filter { $0.utf8.count >= Self.shortestUnrelated }
+        )
+    }
+
+    /// Whether the steps can send any secret, in which case no receipt keeps output.
+    private var canSendSecrets: Bool {
+        self.hasGivenSecrets || !self.made.isEmpty
+    }
+
+    private var mask: SecretMask {
+        self.made.mask
+    }
+
+    // MARK: Secret outputs
+
+    /// Adds the secret outputs of one attempt by name, which are sent and masked from now on.
+    package func add(_ outputs: [String: Secret<String>], of effect: EffectID) {
+        self.made.add(.success(outputs), of: effect)
+    }
+
+    /// Records why the secret outputs of one attempt cannot be read.
+    package func lose(_ effect: EffectID, because cause: String) {
+        self.made.add(.failure(Missing(message: cause)), of: effect)
     }
 
     // MARK: Substituting
@@ -53,7 +76,8 @@ package struct RunSecrets: Sendable {
     /// Returns the action with its secrets substituted.
     package func reveal(_ act: Action) throws(Missing) -> Action {
         var act = act
-        act.holdsSecrets = act.holdsSecrets || self.canSendSecrets
+        // A new secret stays in its receipt until it is stored, so that a crash does not lose it.
+        act.holdsSecrets = !act.makesSecret && (act.holdsSecrets || self.canSendSecrets)
         act.setting.environment = try act.setting.environment.map(self.reveal(variable:))
         act.setting.input = try act.setting.input.map(self.reveal(variable:))
         act.setting.environment += act.fileVariables
@@ -103,13 +127,21 @@ package struct RunSecrets: Sendable {
                     }
                 }
             case .secret(let name):
-                guard let secret = self.parameters[name] else {
-                    throw Missing(message: "the secret '\(name)' is not available to this engine")
-                }
+                let secret = try self.secret(name)
                 value += body?.inserting(secret.reveal()) ?? secret.reveal()
             }
         }
         return Action.Variable(name: variable.name, value: value)
+    }
+
+    private func secret(_ name: String) throws(Missing) -> Secret<String> {
+        if let output = SecretOutputName(name) {
+            return try self.made.value(of: output)
+        }
+        guard let secret = self.parameters[name] else {
+            throw Missing(message: "the secret '\(name)' is not available to this engine")
+        }
+        return secret
     }
 
     // MARK: Fingerprints
@@ -142,7 +174,7 @@ package struct RunSecrets: Sendable {
 
     /// Returns a mask for one command's streamed output.
     package func streamMask() -> StreamMask {
-        StreamMask(self.mask)
+        StreamMask { [made = self.made] in made.mask }
     }
 
     /// Masks the report of a command.

@@ -52,31 +52,46 @@ struct SecretMask: Sendable {
 
 /// Masks secrets in the two streams of a running command, where a secret may span two chunks.
 package final class StreamMask: Sendable {
-    private let mask: SecretMask
-    private let scanners = Mutex<[Bool: MaskScanner]>([:])
+    /// Returns the current mask, which grows if a parallel step makes a secret.
+    private let mask: @Sendable () -> SecretMask
+    private let scanners = Mutex<[Bool: (scanner: MaskScanner, patterns: Int)]>([:])
 
-    init(_ mask: SecretMask) {
+    init(_ mask: @escaping @Sendable () -> SecretMask) {
         self.mask = mask
+    }
+
+    convenience init(_ mask: SecretMask) {
+        self.init { mask }
     }
 
     /// Returns the text that is safe to show now, which is empty if all of it must wait for the next chunk.
     ///
     /// `CommandReport.gap` arrives as a separate chunk where output was omitted.
     package func pass(_ text: String, isError: Bool) -> String {
-        guard !self.mask.isEmpty else {
+        let mask = self.mask()
+        guard !mask.isEmpty else {
             return text
         }
         return self.scanners.withLock { scanners in
-            var scanner = scanners.removeValue(forKey: isError) ?? MaskScanner(self.mask, masksBeginnings: true)
-            let masked = text == CommandReport.gap ? scanner.passGap() : scanner.pass(Array(text.utf8)[...])
-            scanners[isError] = scanner
+            let patterns = mask.exact.patterns.count
+            var (scanner, known) =
+                scanners.removeValue(forKey: isError) ?? (MaskScanner(mask, masksBeginnings: true), patterns)
+            var masked: [UInt8] = []
+            if known != patterns {
+                // A secret may span the change of scanners, so both treat it as a gap.
+                masked = scanner.finish(isCut: true)
+                scanner = MaskScanner(mask, masksBeginnings: true)
+                _ = scanner.passGap()
+            }
+            masked += text == CommandReport.gap ? scanner.passGap() : scanner.pass(Array(text.utf8)[...])
+            scanners[isError] = (scanner, patterns)
             return String(decoding: masked, as: UTF8.self)
         }
     }
 
     /// Returns the text that was waiting; with `isCut`, the start of a secret at its end is masked.
     package func finish(isError: Bool, isCut: Bool = false) -> String {
-        var scanner = self.scanners.withLock { $0.removeValue(forKey: isError) }
+        var scanner = self.scanners.withLock { $0.removeValue(forKey: isError)?.scanner }
         return String(decoding: scanner?.finish(isCut: isCut) ?? [], as: UTF8.self)
     }
 }

@@ -154,7 +154,7 @@ struct RecordedScenario {
         case .inDoubt: return ["doubtful": .int(1)]
         }
         return [
-            "exit_status": .count(status), "stdout": self.output(report.standardOutput),
+            "exit_status": .count(status), "stdout": self.output(report.hidden?.plain ?? report.standardOutput),
             "stderr": self.output(report.standardError),
         ]
     }
@@ -177,7 +177,8 @@ struct RecordedScenario {
                 return (String(name), String(line.dropFirst(name.count + 2)))
             }
             let response: JSON = [
-                "http": .string(place), "status": .count(status), "body": self.output(report.standardOutput),
+                "http": .string(place), "status": .count(status),
+                "body": self.output(report.hidden?.plain ?? report.standardOutput),
                 "headers": .sorted(Dictionary(headers) { "\($0), \($1)" }),
             ]
             responses[place] = response.withoutEmptyMembers

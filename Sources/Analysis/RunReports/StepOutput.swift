@@ -120,10 +120,10 @@ extension Substring {
 }
 
 extension CommandReport {
-    /// The amount of output that was not kept, and the key that raises the limit; `nil` if it is complete.
+    /// The amount of output that was not kept, and the reason or the key that raises the limit; `nil` if it is complete.
     package var cutRemark: String? {
         guard self.isOutputCut else {
-            return nil
+            return self.hidden.map { _ in "The output is hidden, because the step makes a secret." }
         }
         let kept = self.standardOutput.utf8.count + self.standardError.utf8.count
         guard kept > 0 else {

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 
 extension Action {
     /// The name under which a report has the fingerprint of a file's secret content.
@@ -12,10 +12,22 @@ extension Action {
     /// The secret parameters, and the references to configured secrets, that it sends.
     package var secretNames: Set<String> {
         var names = Set(self.texts.flatMap(ReferenceText.references))
-        for case .secret(let name) in self.variables.flatMap(\.pieces) {
+        for case .secret(let name) in self.variables.flatMap(\.pieces) where SecretOutputName(name) == nil {
             names.insert(Self.parameterPrefix + name)
         }
         return names
+    }
+
+    /// The secret outputs that it sends.
+    package var sentOutputs: [SecretOutputName] {
+        self.variables.flatMap(\.pieces).compactMap {
+            if case .secret(let name) = $0 { SecretOutputName(name) } else { nil }
+        }
+    }
+
+    /// Whether its step has a secret output, so that nothing that it prints may be shown or stored.
+    package var makesSecret: Bool {
+        !self.hiddenOutputs.isEmpty
     }
 
     package var variables: [Variable] {

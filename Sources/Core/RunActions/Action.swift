@@ -16,7 +16,7 @@ package struct Action: Hashable, Sendable {
     package struct Variable: Hashable, Sendable {
         package enum Piece: Hashable, Sendable {
             case literal(String)
-            /// A secret, which is resolved only when the action is sent.
+            /// A secret parameter or a ``SecretOutputName``, which is resolved only when the action is sent.
             case secret(name: String)
         }
 
@@ -74,6 +74,8 @@ package struct Action: Hashable, Sendable {
     package var outputLimit: Int
     /// The exit statuses that mean success, or `nil` for zero alone; a request has its own statuses.
     package var expected: [ClosedRange<Int>]?
+    /// All declared outputs of a step that makes a secret, and none for any other.
+    package var hiddenOutputs: [StepOutput] = []
     /// Whether secrets were substituted into it, which happens only when it is sent.
     package var holdsSecrets = false
     /// The time at which the machine requested it, which is a lower bound on its start.

@@ -35,6 +35,8 @@ package struct CommandReport: Hashable, Sendable {
     package var nonUTF8: [String]?
     /// The names of the streams in which a secret was masked; `nil` if there are none.
     package var masked: [String]?
+    /// Replaces both streams and the headers, if the step makes a secret.
+    package var hidden: HiddenOutput?
     /// The size of both streams as they were printed, if they were cut and that is known.
     package var printedBytes: Int?
     /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.

@@ -338,6 +338,9 @@ extension CommandReport {
         if let streams = self.masked {
             writer.field("masked", JSON.array(streams.map { .string($0) }))
         }
+        if let hidden = self.hidden {
+            writer.field("hidden", JSON(storing: hidden))
+        }
         if let size = self.printedBytes {
             writer.field("printed_bytes", size)
         }
@@ -393,6 +396,7 @@ extension CommandReport {
         )
         self.nonUTF8 = reader.body["not_utf8"]?.arrayValue?.compactMap(\.stringValue)
         self.masked = reader.body["masked"]?.arrayValue?.compactMap(\.stringValue)
+        self.hidden = try reader.optional("hidden")
         self.remark = reader.optionalText("remark")
         self.printedBytes = reader.body["printed_bytes"] == nil ? nil : try reader.number("printed_bytes")
         self.fingerprints = reader.body["fingerprints"]?.members.map { members in

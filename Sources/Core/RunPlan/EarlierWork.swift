@@ -133,6 +133,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         /// The names of the streams in which a secret was masked.
         package var masked: [String]?
         package var headers: [String]?
+        /// `nil` unless the step makes a secret.
+        package var hidden: HiddenOutput?
 
         package init(status: Int, standardOutput: String, standardError: String, isCut: Bool, headers: [String]?) {
             self.status = status
@@ -150,6 +152,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case nonUTF8 = "not_utf8"
             case masked = "masked"
             case headers = "headers"
+            case hidden = "hidden"
         }
     }
 

@@ -33,6 +33,7 @@ package struct CheckedMonitor: Sendable {
         let scope = RegionScope(types: types, indices: StepIndices(), count: 0, role: .main)
         let probe = compiler.specification(kind, scope)
         let outputs = syntax.outputs.isEmpty ? nil : compiler.outputs(syntax.outputs)
+        compiler.refuseSecrets(inProbe: syntax.outputs)
         if let first = syntax.outputs.first, !kind.yieldsText {
             let help = "outputs are read from ssh, http and plugin"
             compiler.report(.keyWithoutEffect("outputs", verb: kind.descriptor.name, at: first.name.span, help: help))

@@ -53,6 +53,28 @@ package struct AuditKeys: Hashable, Sendable {
         return access(self.encryptionFile, F_OK) == 0 ? AuditCipher(keys: try Self.read(self.encryptionFile)) : nil
     }
 
+    /// Returns the cipher for the secret outputs of runs, or `nil` if there is no key and none may be created.
+    ///
+    /// Its keys are derived from the signing keys, which all instances of a store already have in common.
+    package func outputCipher(creating: Bool) throws(AuditFailure) -> AuditCipher? {
+        let path = self.file(.signing)
+        if creating {
+            try self.createIfMissing(path)
+        }
+        guard access(path, F_OK) == 0 else {
+            return nil
+        }
+        let keys = try Self.read(path).map { seed in
+            let key = HKDF<SHA256>.deriveKey(
+                inputKeyMaterial: SymmetricKey(data: seed.reveal()),
+                info: Array("selfheal secret outputs".utf8),
+                outputByteCount: Self.keyBytes
+            )
+            return Secret(key.withUnsafeBytes { Array($0) })
+        }
+        return AuditCipher(keys: keys)
+    }
+
     private static func read(_ path: String) throws(AuditFailure) -> [Secret<[UInt8]>] {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw AuditFailure(nil, "cannot read the audit key \(path); check its owner and permissions")
@@ -105,12 +127,12 @@ package struct AuditKeys: Hashable, Sendable {
 package struct AuditCipher: Sendable {
     fileprivate let keys: [Secret<[UInt8]>]
 
-    func seal(_ bytes: [UInt8]) throws -> String {
+    package func seal(_ bytes: [UInt8]) throws -> String {
         let box = try AES.GCM.seal(bytes, using: SymmetricKey(data: self.keys[0].reveal()))
         return Base64.text(Array(box.nonce) + Array(box.ciphertext) + Array(box.tag))
     }
 
-    func open(_ text: String) -> [UInt8]? {
+    package func open(_ text: String) -> [UInt8]? {
         guard let bytes = Base64.bytes(text), let box = try? AES.GCM.SealedBox(combined: bytes) else {
             return nil
         }

@@ -31,6 +31,9 @@ extension RunDriver.Dependencies {
         } catch {
             return CommandReport(.notSent(reason: error.message))
         }
+        if act.makesSecret {
+            return await self.makeSecret(with: revealed, on: act.node(in: inventory), isInquiry: false)
+        }
         if case .request = act.command {
             return self.secrets.mask(response: await self.requests.send(revealed)).bounded(to: act.outputLimit)
         }
@@ -82,6 +85,9 @@ extension RunDriver.Dependencies {
             revealed = try self.secrets.reveal(act)
         } catch {
             return CommandReport(.inDoubt(reason: error.message))
+        }
+        if act.makesSecret {
+            return await self.makeSecret(with: revealed, on: act.node(in: inventory), isInquiry: true)
         }
         if case .request = act.command {
             return self.secrets.mask(response: await self.requests.inquire(revealed)).bounded(to: act.outputLimit)

@@ -32,6 +32,8 @@ package struct RunDriver: Sendable {
         package var observer: any RunObserver
         package var clock: any WallClock
         package var secrets: RunSecrets
+        /// Without it, no step that makes a secret is sent.
+        package var keeper: (any SecretKeeper)?
         /// Called with the machine after each flush, before the effects start.
         package var onFlush: (@Sendable (RunMachine) async throws -> Void)?
         /// The longest that an approval request waits for its forecast, or `nil` for no forecasts.

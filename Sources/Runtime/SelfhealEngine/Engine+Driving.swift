@@ -165,6 +165,14 @@ extension Engine {
             secrets: secrets
         )
         dependencies.forecastTime = Self.forecastTime
+        let keeper = try await StoredSecrets.open(
+            for: binding,
+            into: secrets,
+            store: self.store,
+            keys: self.auditTrail.keys,
+            receipts: receipts
+        )
+        dependencies.keeper = keeper
         if let yielding {
             dependencies.onFlush = { try await yielding.yield(ifWaiting: $0) }
         }
@@ -193,6 +201,9 @@ extension Engine {
             outcome = try await self.run(driver, of: binding, after: journal, refusal: refusal)
         }
         try await self.locks.releaseLocks(binding.clusterLocks + binding.turnLocks, of: run)
+        if !outcome.isEarly {
+            try await keeper?.delete()
+        }
         await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
     }

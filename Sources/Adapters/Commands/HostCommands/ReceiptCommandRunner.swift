@@ -386,7 +386,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         return CommandReport(.inDoubt(reason: "the host could not be queried in time: \(last)"))
     }
 
-    private func askOnce(
+    func askOnce(
         _ act: Action,
         at place: Place,
         attaching: Bool,

@@ -70,7 +70,7 @@ extension Simulation {
             case .choice: input.type.values.first ?? ""
             case .int, .number: "1"
             case .bool: "false"
-            case .string, .list: "example"
+            case .string, .list, .secret: "example"
             }
         let note =
             "the scenario does not give the input '\(input.name)' of '\(gate.step.stepName)', so the simulator used "

@@ -77,6 +77,10 @@ extension Simulation {
             performance.report.standardOutput = text
             performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
         }
+        if act.makesSecret, act.hiddenOutputs.allSatisfy(\.isSecret) {
+            // No decision depends on the value of a secret.
+            performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
+        }
         if self.scenario.assumesSuccess, !performance.assumedFields.isDisjoint(with: ["stdout", "body"]) {
             performance.report.opaqueSource = OpaqueSource(resultOf: act.step, on: act.target)
         }

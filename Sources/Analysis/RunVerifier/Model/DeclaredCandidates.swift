@@ -26,7 +26,7 @@ struct DeclaredCandidates: Sendable {
     /// Whether the candidates give each condition over these outputs both results.
     func covers(_ outputs: [StepOutput]) -> Bool {
         self.combinations(outputs.map { ($0.name, $0.type) }).count <= Self.limit
-            && outputs.filter { ![.bool, .choice].contains($0.type.kind) }.allSatisfy { output in
+            && outputs.filter { ![.bool, .choice, .secret].contains($0.type.kind) }.allSatisfy { output in
                 self.boundaryValues.comparisons(of: [output.name]).allSatisfy { term in
                     let hasConstant = !term.numbers.isEmpty || !term.words.isEmpty || term.isCounted
                     return !term.isUnsolved && (hasConstant || !term.fields.isDisjoint(with: ["name", "host"]))
@@ -75,6 +75,7 @@ struct DeclaredCandidates: Sendable {
             switch type.kind {
             case .bool: ["false", "true"]
             case .choice: type.values
+            case .secret: ["<secret>"]
             case .string: [other] + words
             case .number: OracleReadings.sides(of: name, self.boundaryValues).map { "\($0)" }
             case .int:

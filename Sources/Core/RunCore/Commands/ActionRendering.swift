@@ -200,13 +200,13 @@ extension RunContext {
         return Action.Variable(name: name, value: shown, pieces: hasSecret ? pieces : [])
     }
 
-    /// Returns the name of the run's secret parameter if the expression is just a reference to it.
+    /// Returns the name of the run's secret parameter or output if the expression is just a reference to it.
     func secret(_ expression: CELExpression) -> String? {
         // Check the parameter first, because few are secret and that is cheaper than analyzing the expression.
         guard let path = expression.referencedPaths.first?.path, path.count == 2, path[0] == "parameters",
             let secret = self.secret(ofParameter: path[1]), expression.secretParameter != nil
         else {
-            return nil
+            return self.secretOutput(expression)?.text
         }
         return secret
     }
@@ -260,7 +260,9 @@ extension Action {
 
     /// Describes a status that means failure.
     func words(for status: Int, _ report: CommandReport) -> String {
-        let quote = report.errorLine.map { ": \($0)" } ?? ""
+        let quote =
+            report.errorLine.map { ": \($0)" }
+            ?? (self.makesSecret ? " (a step that makes a secret shows no output)" : "")
         return switch self.command {
         case .arguments, .script: "exit status \(status)\(quote)"
         case .request: status == 0 ? "no answer\(quote)" : "answered \(status)\(quote)"

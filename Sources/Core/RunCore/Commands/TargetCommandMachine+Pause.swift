@@ -113,7 +113,8 @@ extension Action {
         // A script without arguments and neighbours adds nothing, because retries compare with stored digests.
         let lists = self.setting.scriptFile.map { [$0.arguments, $0.neighbourTexts] } ?? []
         let file: [JSON] = lists.allSatisfy(\.isEmpty) ? [] : lists.map { .array($0.map(JSON.string)) }
-        return ContentDigest(ofCanonical: .array(parts + site + file)).description
+        let outputs = self.sentOutputs.map { JSON.string($0.text) }
+        return ContentDigest(ofCanonical: .array(parts + site + file + outputs)).description
     }
 
     /// The command as an operator must see it to decide about it; the summary of a script omits its text.

@@ -10,9 +10,9 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
-        let name = step.planned.name
+        let (name, hidden) = (step.planned.name, self.report?.value.hidden)
         guard !step.planned.isRequest else {
-            return step.planned.addingOutputs(to: self.answer(of: name))
+            return step.planned.addingOutputs(to: self.answer(of: name), hidden: hidden)
         }
         let result = CommandResult(
             outcome: self.outcome,
@@ -22,8 +22,19 @@ extension TargetCommandMachine {
             step: name
         )
         return step.planned.addingOutputs(
-            to: NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
+            to: NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context),
+            hidden: hidden
         )
+    }
+
+    /// Returns the reason that a step whose command has done its work has no secret for the later steps, or `nil`.
+    func lackOfSecret(_ step: StepMachine) -> String? {
+        let hidden = self.report?.value.hidden
+        guard step.planned.state.makesSecret, hidden == nil || hidden?.problem != nil else {
+            return nil
+        }
+        return "its secret was not kept, because \(hidden?.problem ?? "its output is not known"). "
+            + "To make a new one, retry with --from \(step.key.stepName)"
     }
 
     /// Returns the response to a request as expressions see it.

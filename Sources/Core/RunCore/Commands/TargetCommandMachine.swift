@@ -255,7 +255,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             // The end of an action in doubt can still arrive, because a restarted engine queries the host again.
             case .acting(let act, _) where act.value.effect == effect,
                 .undecided(let act, _) where act.value.effect == effect:
-                self.end(act, report, step, &context)
+                self.end(act, report.assumingSecrets(of: act.value), step, &context)
             default: self.noteStrayEnd(of: effect, step, &context)
             }
         case .clockReached:
@@ -423,6 +423,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 requestedAt: context.now
             )
             act.traffic = traffic
+            act.hiddenOutputs = step.planned.state.makesSecret ? step.planned.state.outputs ?? [] : []
             if case .run(let run) = step.planned.state.action, let time = run.checkTime {
                 act.checkTime = time
             }
@@ -594,6 +595,11 @@ struct TargetCommandMachine: Hashable, Sendable {
         _ step: StepMachine,
         _ context: inout RunContext
     ) {
+        if outcome == .succeeded, let lack = self.lackOfSecret(step) {
+            // The command counts as done, so that neither `retry` nor a later run makes a second secret unasked.
+            self.wasDone = true
+            return self.finish(.failed, reason: lack, step, &context)
+        }
         self.move(to: .over(outcome, reason: reason), step, &context)
         if outcome == .inDoubt || outcome == .succeeded, step.planned.isMutating {
             context.leave(step.key, on: self.target, inDoubt: outcome == .inDoubt ? reason ?? "" : nil)

@@ -80,7 +80,9 @@ extension CallOutputs.Output {
 extension RunContext {
     /// Returns a field of a step's record, with the current facts of the nodes that a call has returned.
     func refreshed(_ value: CELValue, asField name: String) -> CELValue {
-        guard self.pinned.hasNodeOutputs, name == DeclaredFields.outputs, case .record(let outputs) = value else {
+        guard self.pinned.hasNodeOutputs, name == DeclaredFields.outputs, case .record(let outputs) = value,
+            !(outputs.source is OutputsWithSecrets)
+        else {
             return value
         }
         let fields = outputs.fields.map { CELRecord.Field($0.name, NodeValue.refreshed($0.value, in: self)) }

@@ -16,33 +16,44 @@ struct OutputReader {
     private let step: String
     private let text: CELValue
     private let isMasked: Bool
-    private let document: JSON?
+    private let hidden: HiddenOutput?
+    private let document: OutputDocument?
 
-    init(_ result: CELRecord, of step: String) {
+    init(_ result: CELRecord, of step: String, hidden: HiddenOutput?) {
         self.step = step
+        self.hidden = hidden
         let source = result.source as? any PartialTextSource
         let masked = source?.maskedText(of: "stdout") ?? source?.maskedText(of: "body")
-        let whole: CELValue? = masked.map { .string($0) } ?? result["stdout"] ?? result["body"]
+        let whole: CELValue? = (hidden?.plain ?? masked).map { .string($0) } ?? result["stdout"] ?? result["body"]
         self.isMasked = masked != nil
         self.text = whole ?? .unknown(CELUnknown("'\(step)' has no output"))
-        self.document = if case .string(let text) = self.text { try? JSON(parsing: text) } else { nil }
+        self.document = if case .string(let text) = self.text { OutputDocument(text) } else { nil }
     }
 
     func record(of outputs: [StepOutput]) -> CELValue {
-        .record(CELRecord(DeclaredFields.outputs, fields: outputs.map { .init($0.name, self.value(of: $0)) }))
+        let fields = outputs.map { CELRecord.Field($0.name, self.value(of: $0)) }
+        guard let hidden = self.hidden, hidden.problem == nil else {
+            return .record(CELRecord(DeclaredFields.outputs, fields: fields))
+        }
+        let source = OutputsWithSecrets(fields, secrets: outputs.filter(\.isSecret).map(\.name), of: hidden.effect)
+        return .record(CELRecord(DeclaredFields.outputs, source: source))
     }
 
     private func value(of output: StepOutput) -> CELValue {
-        guard case .string(let text) = self.text else {
+        if let problem = self.hidden?.problem {
+            return .unknown(CELUnknown("the outputs of '\(self.step)' were not kept, because \(problem)"))
+        }
+        guard !output.isSecret || self.hidden == nil && self.document == nil else {
+            return .secret(output.name)
+        }
+        guard let document = self.document else {
             return self.text.term.map { .opaque("\($0).\(output.source)") } ?? self.text
         }
-        let found =
-            self.document.map { Self.text(at: output.source, in: $0) }
-            ?? Self.line(output.source, in: text).map(Self.unquoted)
-        guard let found else {
+        guard let found = document[output.source] else {
             let place =
-                self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
-            return .unknown(CELUnknown("the output of '\(self.step)' \(place)"))
+                document.isJSON ? "has no '\(output.source)'" : "is not JSON and has no line '\(output.source)=…'"
+            let kind = self.hidden == nil ? "" : " that is \(output.type.expectation) without a secret"
+            return .unknown(CELUnknown("the output of '\(self.step)' \(place)\(kind)"))
         }
         guard !self.isMasked || !MaskedText.affects(found) else {
             return .unknown(CELUnknown("the output '\(output.name)' of '\(self.step)' had a secret, which was masked"))
@@ -70,56 +81,15 @@ struct OutputReader {
         default: return false
         }
     }
-
-    /// Looks for the whole path as one key first, because keys may contain dots.
-    private static func text(at path: String, in document: JSON) -> String? {
-        let found =
-            document[path]
-            ?? path.split(separator: ".").reduce(Optional(document)) { json, key in
-                json?[String(key)] ?? Int(key).flatMap { json?[$0] }
-            }
-        return found.flatMap { $0.isNull ? nil : $0.stringValue ?? $0.text }
-    }
-
-    /// Returns the value of the last line for a key, without surrounding blanks.
-    private static func line(_ key: String, in text: String) -> String? {
-        guard let line = text.split(whereSeparator: \.isNewline).last(where: { $0.hasPrefix("\(key)=") }) else {
-            return nil
-        }
-        var value = line.dropFirst(key.count + 1).drop(while: \.isWhitespace)
-        while value.last?.isWhitespace == true {
-            value.removeLast()
-        }
-        return String(value)
-    }
-
-    /// Removes one pair of quotes that encloses a whole value, and a comment after them; escapes stay as they are.
-    private static func unquoted(_ value: String) -> String {
-        guard let quote = value.first, quote == "\"" || quote == "'" else {
-            return value
-        }
-        let inside = value.dropFirst()
-        var isEscaped = false
-        let end = inside.firstIndex { character in
-            defer { isEscaped = !isEscaped && character == "\\" && quote == "\"" }
-            return character == quote && !isEscaped
-        }
-        guard let end, case let rest = inside[end...].dropFirst(),
-            rest.isEmpty || rest.first?.isWhitespace == true && rest.drop(while: \.isWhitespace).first == "#"
-        else {
-            return value
-        }
-        return String(inside[..<end])
-    }
 }
 
 extension CELValue {
     /// Adds declared outputs to one target's result.
-    func adding(_ outputs: [StepOutput]?, of step: String) -> CELValue {
+    func adding(_ outputs: [StepOutput]?, of step: String, hidden: HiddenOutput? = nil) -> CELValue {
         guard let outputs, case .record(let record) = self else {
             return self
         }
-        let value = OutputReader(record, of: step).record(of: outputs)
+        let value = OutputReader(record, of: step, hidden: hidden).record(of: outputs)
         if let source = record.source as? ResponseFields {
             return .record(CELRecord(record.typeName, source: source.adding(.init(DeclaredFields.outputs, value))))
         }
@@ -131,8 +101,8 @@ extension CELValue {
 }
 
 extension PlannedStep {
-    func addingOutputs(to result: CELValue) -> CELValue {
-        result.adding(self.state.outputs, of: self.name)
+    func addingOutputs(to result: CELValue, hidden: HiddenOutput? = nil) -> CELValue {
+        result.adding(self.state.outputs, of: self.name, hidden: hidden)
     }
 
     func addingOutputs(to results: [CELValue]) -> [CELValue] {

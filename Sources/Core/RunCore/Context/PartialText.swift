@@ -63,6 +63,9 @@ extension CommandReport {
 
     /// Returns the reason that a stream, which `subject` names, is not exactly what the command printed.
     func flaw(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
+        guard self.hidden == nil else {
+            return "\(subject()) is hidden, because the step makes a secret"
+        }
         let isMasked = self.masked?.contains(isError ? "stderr" : "stdout") == true
         return self.incompleteness(ofErrors: isError, subject()) ?? (isMasked ? "\(subject()) \(MaskedText.flaw)" : nil)
     }
@@ -73,7 +76,7 @@ extension CommandReport {
         return isMasked ? self.standardOutput : nil
     }
 
-    private func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
+    func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
         let (text, other) =
             isError ? (self.standardError, self.standardOutput) : (self.standardOutput, self.standardError)
         // One flag covers both streams. A response has no marker, because its end is dropped.

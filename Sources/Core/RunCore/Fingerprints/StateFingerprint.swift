@@ -99,7 +99,9 @@ package struct StateFingerprint: Hashable, Sendable {
     /// Mixes a command result exactly as its facts would be mixed.
     private mutating func mix(_ result: CommandResult, _ fields: [(place: Int, field: CommandResult.Field)]) {
         for (place, field) in fields {
-            if let fact = result[field] {
+            // The outputs of a step that makes a secret are not read from its standard output.
+            let plain = field == .standardOutput ? result.report?.value.hidden?.plain : nil
+            if let fact = plain.map(Fact.string) ?? result[field] {
                 self.mix(UInt64(place) << 32 | 1)
                 self.mix(fact)
             }
@@ -143,7 +145,7 @@ package struct StateFingerprint: Hashable, Sendable {
         case .notSent: self.mix(4)
         case .inDoubt: self.mix(5)
         }
-        self.mix(report.opaqueSource?.term ?? report.standardOutput)
+        self.mix(report.opaqueSource?.term ?? report.hidden?.plain ?? report.standardOutput)
         self.mix(report.standardError)
     }
 

@@ -42,6 +42,11 @@ extension Action {
         let file = self.setting.scriptFile?.details ?? []
         return ([command] + file + variables + setting.compactMap { $0 }).map(\.abridged)
     }
+
+    /// The ``details`` with the origin of each secret output, in which alone two commands may differ.
+    var comparedDetails: [String] {
+        self.details + self.sentOutputs.map { "the secret \($0.text)" }
+    }
 }
 
 extension RunContext {
@@ -60,7 +65,7 @@ extension RunContext {
         let fingerprints = report?.fingerprints ?? [:]
         let secrets = act.secretNames.map { ($0, fingerprints[$0] ?? "") }
         command.secrets = secrets.isEmpty ? nil : Dictionary(secrets) { $1 }
-        command.details = act.details
+        command.details = act.comparedDetails
         command.service = step.planned.service
         command.stopsNode = act.target != nil && act.effectOnNode(in: self.inventory) == .stops ? true : nil
         command.hasRunID = act.texts.contains { $0.contains(self.idInExpressions.text) } ? true : nil
@@ -114,6 +119,7 @@ extension EarlierWork.Output {
         )
         self.nonUTF8 = report.nonUTF8
         self.masked = report.masked
+        self.hidden = report.hidden
     }
 }
 
@@ -129,5 +135,6 @@ extension CommandReport {
         )
         self.nonUTF8 = output?.nonUTF8
         self.masked = output?.masked
+        self.hidden = output?.hidden
     }
 }

@@ -153,6 +153,9 @@ struct BlockInputs {
     }
 
     private mutating func add(_ expression: CELExpression, of state: PlanState, in context: RunContext) {
+        if let secret = context.secretOutput(expression) {
+            return self.keep(secret.text, as: "the secret \(secret.output) in '\(state.step)'")
+        }
         var pending = [(node: expression.root, isInMacro: false)]
         while let (node, isInMacro) = pending.popLast() {
             let part = expression.part(node)

@@ -198,7 +198,9 @@ extension RunContext {
             )
         }
         if change.withEarlierReadings?.digest != change.command.digest {
-            let values = change.withEarlierReadings.map { String.difference(from: $0.details, to: change.act.details) }
+            let values = change.withEarlierReadings.map {
+                String.difference(from: $0.comparedDetails, to: change.act.comparedDetails)
+            }
             reasons.append(
                 change.reason("it uses a reading that the earlier changes may have altered", showing: values)
             )

@@ -34,9 +34,25 @@ extension RetryPlan {
                     self.assess($0, among: changes, isCompared: compared.contains(StepKey(place).stepName))
                 }
             }
-            trace.readings[place] = readings.first(where: \.mayBeAltered) ?? readings.last
+            trace.readings[place] =
+                self.reusedSecrets(of: self.log.readings[place] ?? inherited.readings[place])
+                ?? readings.first(where: \.mayBeAltered) ?? readings.last
         }
         return trace
+    }
+
+    /// Returns a reading that has made a secret, marked so that the retry takes it and makes no second one.
+    ///
+    /// Returns `nil` for any other reading. The mark is removed if the operator has asked to repeat the step.
+    private func reusedSecrets(of reading: EarlierWork.Reading?) -> EarlierWork.Reading? {
+        guard var reading, reading.results.contains(where: { $0.output?.hidden != nil }) else {
+            return nil
+        }
+        let isRepeated = self.log.entered[reading.place, default: 0] >= self.repeatsFrom
+        for (index, result) in reading.results.enumerated() {
+            reading.results[index].isBaseline = result.hasSucceeded && !isRepeated
+        }
+        return reading
     }
 
     /// The iterations and calls that ran to their end, except those inside one that is skipped whole.

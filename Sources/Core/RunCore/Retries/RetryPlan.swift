@@ -25,6 +25,8 @@ package struct RetryPlan: Sendable {
     private(set) var times: [WorkLog.Lane: Int] = [:]
     /// The iterations and calls that changed something, finished, and were not reversed; none is inside another.
     private(set) var finished: Set<String> = []
+    /// The time in the log from which the operator has asked to repeat the steps.
+    private(set) var repeatsFrom = Int.max
 
     /// With `first`, the commands of that step and of all later ones are sent again.
     ///
@@ -60,9 +62,12 @@ package struct RetryPlan: Sendable {
             let hasBegun = log.entries.contains {
                 $0.time > cutoff && $0.key.stepName == first && $0.command.effect.isMutating
             }
+            // A step that has lost its secret did complete, and only this repeats it.
+            let makesSecret = binding.plan.states.contains { $0.state.step == first && $0.state.makesSecret }
+            self.repeatsFrom = cutoff
             self.repeatCommands(
                 after: cutoff,
-                among: first == self.lastStep ? routed + (hasBegun ? [] : ahead) : self.commands
+                among: first == self.lastStep && !makesSecret ? routed + (hasBegun ? [] : ahead) : self.commands
             )
         }
         self.markLastingStops()

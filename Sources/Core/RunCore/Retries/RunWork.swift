@@ -127,7 +127,8 @@ struct OutputBudget {
     mutating func admits(_ output: EarlierWork.Output?, _ facts: [String: Fact] = [:]) -> Bool {
         let texts = [output?.standardOutput, output?.standardError].compactMap { $0 } + facts.map { $0 + $1.text }
         let size = texts.reduce(0) { $0 + $1.utf8.count }
-        guard size <= self.room else {
+        // Without its hidden output, which has empty streams, a retry would make a second secret.
+        guard size <= self.room || output?.hidden != nil else {
             return false
         }
         self.room -= size

@@ -216,7 +216,10 @@ extension Frame {
         for parameter in action.parameters {
             let argument = action.arguments.first { $0.name == parameter.name }?.value
             if let argument, parameter.kind == .secret {
-                self.secrets[parameter.name] = context.secret(argument.cel)
+                // A dry run cannot name the output of a step that may or may not run.
+                self.secrets[parameter.name] =
+                    context.secret(argument.cel)
+                    ?? (context.isUndecided(context.evaluate(argument)) ? argument.cel.text : nil)
                 self.parameters[parameter.name] = .secret(parameter.name)
             } else {
                 let given = argument.map(value) ?? parameter.defaultValue?.value

@@ -14,10 +14,12 @@ package struct DeclaredType: Hashable, Sendable, Codable {
         case choice = "enum"
         /// A list of strings, which only an output can be.
         case list = "list"
+        /// A text that is sent and never shown, which only the output of a command or a request can be.
+        case secret = "secret"
 
         package var celType: CELType {
             switch self {
-            case .string, .choice: .string
+            case .string, .choice, .secret: .string
             case .int: .int
             case .number: .double
             case .bool: .bool
@@ -40,7 +42,7 @@ package struct DeclaredType: Hashable, Sendable, Codable {
     /// A list is written as a JSON array.
     package func fact(_ text: String) -> Fact? {
         switch self.kind {
-        case .string: .string(text)
+        case .string, .secret: .string(text)
         case .int: Int64(text).map { .int($0) }
         case .number: Double(text).flatMap { $0.isFinite ? .double($0) : nil }
         case .bool: Bool(text).map { .bool($0) }
@@ -52,7 +54,7 @@ package struct DeclaredType: Hashable, Sendable, Codable {
     /// Describes the valid values, such as `a whole number`.
     package var expectation: String {
         switch self.kind {
-        case .string: "text"
+        case .string, .secret: "text"
         case .int: "a whole number"
         case .number: "a number"
         case .bool: "true or false"
@@ -78,6 +80,10 @@ package struct StepOutput: Hashable, Sendable, Codable {
         self.name = name
         self.type = type
         self.source = source
+    }
+
+    package var isSecret: Bool {
+        self.type.kind == .secret
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -191,15 +191,13 @@ extension RunbookCompiler {
     ) -> Bool {
         let value = syntax.arguments.first { $0.name.value == argument.value }?.value
         let paths = value?.cel?.referencedPaths ?? []
-        let secret = paths.first { path in
-            path.root == "parameters" && path.path.count == 2 && self.secretNames.contains(path.path[1])
-        }
+        let secret = paths.first { self.secrets.contains($0.path) }
         switch (secret, parameter.kind) {
         case (nil, .secret):
             self.report(.noSecret(argument.value, at: value?.span ?? argument.span))
             return true
         case (let secret?, let kind) where kind != .secret:
-            self.report(.secretShown(secret.path[1], at: value?.span ?? argument.span))
+            self.report(.secretShown(secret.path, at: value?.span ?? argument.span))
             return true
         case (.some, _): return true
         case (nil, _): return false
@@ -213,7 +211,7 @@ extension Diagnostic {
             257,
             "the secret parameter '\(name)' is given a value that is not secret",
             at: span,
-            help: "give it a secret parameter of this runbook: '\(name): parameters.NAME'"
+            help: "give it a secret parameter of this runbook: '\(name): parameters.NAME', or a secret output"
         )
     }
 

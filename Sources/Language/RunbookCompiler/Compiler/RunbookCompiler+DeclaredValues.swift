@@ -20,6 +20,9 @@ extension RunbookCompiler {
                 "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh, http or plugin"
             self.report(.keyWithoutEffect("outputs", verb: step.verb.word, at: first.name.span, help: help))
         }
+        if step.probe != nil {
+            self.refuseSecrets(inProbe: step.outputs)
+        }
         return self.outputs(step.outputs)
     }
 
@@ -47,8 +50,8 @@ extension RunbookCompiler {
             return nil
         }
         let name = syntax.name.value
-        if type.kind == .list, let kind = syntax.kind {
-            let known = DeclaredType.Kind.allCases.filter { $0 != .list }.map(\.rawValue)
+        if [.list, .secret].contains(type.kind), let kind = syntax.kind {
+            let known = DeclaredType.Kind.allCases.filter { $0 != .list && $0 != .secret }.map(\.rawValue)
             self.report(.unknownWord(type.kind.rawValue, for: "type", at: kind.span, known: known))
         }
         if let expression = syntax.valuesFrom, !syntax.values.isEmpty {

@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Restricts secret parameters to values that are sent, so that they are never shown, stored or used in decisions.
+/// Restricts secret parameters and outputs to values that are sent, so that they are never shown, stored or used in decisions.
 extension RunbookCompiler {
     /// Compiles a template of a script's `env`, or of a request's headers or body, where `${{ parameters.NAME }}` may
     /// be a secret.
@@ -25,32 +25,51 @@ extension RunbookCompiler {
         _ problems: [CELProblem],
         _ span: (Range<Int>) -> SourceSpan
     ) {
-        guard !self.secretNames.isEmpty else {
+        guard !self.secrets.isEmpty else {
             return
         }
-        for reference in cel.referencedPaths where reference.root == "parameters" {
-            // `parameters['token']` has already been reported.
-            if problems.contains(where: { $0.range == reference.ranges.first }) {
-                continue
-            }
-            guard reference.path.count > 1 else {
-                self.report(.secretsAmongAll(at: span(reference.range)))
-                continue
-            }
-            let name = reference.path[1]
-            guard self.secretNames.contains(name) else {
-                continue
-            }
-            let isAlone = cel.text.filter { !$0.isWhitespace } == "parameters.\(name)"
-            if !self.isSending || !isAlone {
-                self.report(.secretShown(name, isSent: self.isSending, at: span(reference.range)))
+        // `parameters['token']` has already been reported.
+        for reference in cel.referencedPaths where !problems.contains(where: { $0.range == reference.ranges.first }) {
+            let (path, place) = (reference.path, span(reference.range))
+            if let secret = self.secrets.first(where: path.starts) {
+                let isAlone = cel.text.filter { !$0.isWhitespace } == secret.joined(separator: ".")
+                if !self.isSending || !isAlone {
+                    self.report(.secretShown(secret, isSent: self.isSending, at: place))
+                }
+            } else if ["parameters", "outputs"].contains(path.last),
+                self.secrets.contains(where: { $0.starts(with: path) })
+            {
+                self.report(.secretsAmongAll(path, at: place))
+            } else if let secret = self.secret(readFromResultsOf: path, by: cel) {
+                self.report(.outputHidden(by: secret, at: place))
             }
         }
     }
 
-    /// Returns the names of the secret parameters.
-    static func secretNames(of syntax: RunbookSyntax) -> Set<String> {
-        Set(syntax.parameters.filter { $0.kind?.value == .secret }.map(\.name.value))
+    /// Returns a secret output of a step whose results the expression searches for that secret or for its hidden text.
+    private func secret(readFromResultsOf path: [String], by cel: CELExpression) -> [String]? {
+        guard path.count > 2, path[0] == "steps", ["results", "result"].contains(path[2]) else {
+            return nil
+        }
+        let own = self.secrets.filter { $0.starts(with: path.prefix(2)) }
+        // In an expression with another step, the field may be that step's.
+        let isOnlyStep = cel.referencedPaths.allSatisfy { $0.path.starts(with: path.prefix(2)) || $0.root == "target" }
+        let fields = Set(own.map { $0[3] } + ["stdout", "stderr", "body", "json", "headers"])
+        return isOnlyStep && cel.reads(anyOf: fields) ? own.min { $0[3] < $1[3] } : nil
+    }
+
+    /// Reports secret outputs of a probe, whose results are stored.
+    mutating func refuseSecrets(inProbe outputs: [DeclaredValueSyntax]) {
+        for output in outputs {
+            if let kind = output.kind, kind.value == .secret {
+                self.report(.secretOfProbe(output.name.value, at: kind.span))
+            }
+        }
+    }
+
+    static func secrets(of syntax: RunbookSyntax, _ steps: StepTypes) -> Set<[String]> {
+        let parameters = syntax.parameters.filter { $0.kind?.value == .secret }.map { ["parameters", $0.name.value] }
+        return Set(parameters + steps.secretOutputs)
     }
 }
 
@@ -67,7 +86,8 @@ extension Diagnostic {
     /// Reports a misused secret.
     ///
     /// `isSent` means that it is in an allowed place, but is transformed there.
-    static func secretShown(_ name: String, isSent: Bool = false, at span: SourceSpan) -> Self {
+    static func secretShown(_ path: [String], isSent: Bool = false, at span: SourceSpan) -> Self {
+        let (name, expression) = (path.last ?? "", path.joined(separator: "."))
         let places = "'env' and 'stdin' of a command, in 'content' of a file, and in 'headers' and 'body' of a request"
         return Self(
             code: Code(255),
@@ -77,18 +97,40 @@ extension Diagnostic {
                 : "the secret '\(name)' cannot be used here, because it could be shown or stored",
             span: span,
             help: isSent
-                ? "write only '${{ parameters.\(name) }}', and store the secret in its final form, such as 'user:password' in base64"
-                : "'${{ parameters.\(name) }}' is allowed only in \(places)"
+                ? "write only '${{ \(expression) }}', and store the secret in its final form, such as 'user:password' in base64"
+                : "'${{ \(expression) }}' is allowed only in \(places)"
         )
     }
 
-    static func secretsAmongAll(at span: SourceSpan) -> Self {
+    static func secretsAmongAll(_ path: [String], at span: SourceSpan) -> Self {
+        let whole = path.joined(separator: ".")
+        return Self(
+            code: Code(255),
+            severity: .error,
+            message: "'\(whole)' cannot be used as a whole, because it contains secrets",
+            span: span,
+            help: "select one \(path.count == 1 ? "parameter" : "output"): '\(whole).NAME'"
+        )
+    }
+
+    static func outputHidden(by secret: [String], at span: SourceSpan) -> Self {
         Self(
             code: Code(255),
             severity: .error,
-            message: "'parameters' cannot be used as a whole, because it contains secrets",
+            message:
+                "the results of '\(secret[1])' have no text and no secret, because the step makes the secret '\(secret[3])'",
             span: span,
-            help: "select one parameter: 'parameters.NAME'"
+            help: "write '${{ \(secret.joined(separator: ".")) }}', and declare each other value under 'outputs'"
+        )
+    }
+
+    static func secretOfProbe(_ name: String, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(255),
+            severity: .error,
+            message: "the output '\(name)' of a probe cannot be a secret, because the results of probes are stored",
+            span: span,
+            help: "read it in a 'run' or 'request' step with 'effect: reads'"
         )
     }
 

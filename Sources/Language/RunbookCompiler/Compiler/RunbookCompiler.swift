@@ -49,8 +49,8 @@ package struct RunbookCompiler {
     var reportedFiles: Set<String> = []
     /// The channels to which the runbooks that call this one report.
     var callersReportTo: Set<String> = []
-    /// The names of the secret parameters.
-    let secretNames: Set<String>
+    /// The paths of the secret parameters and outputs, such as `parameters`, `token`.
+    let secrets: Set<[String]>
     /// Whether the value being compiled is sent and never shown.
     var isSending = false
     /// Whether the current step list has a jump to an unknown step, which has been reported.
@@ -76,7 +76,7 @@ package struct RunbookCompiler {
         self.environment = TypeEnvironment(of: syntax)
         self.path = path
         self.loader = loader
-        self.secretNames = Self.secretNames(of: syntax)
+        self.secrets = Self.secrets(of: syntax, self.environment.steps)
         self.callers = [RunbookLoader.normal(path)]
     }
 
@@ -452,7 +452,7 @@ package struct RunbookCompiler {
         }
         let reads = FactReads.names(readBy: cel.root, among: scope.nodeNames(in: cel))
         // Do not cache expressions if there are secrets, because each misuse must be reported.
-        if self.diagnostics.count == before, self.secretNames.isEmpty, self.checked.count < Self.checkedLimit {
+        if self.diagnostics.count == before, self.secrets.isEmpty, self.checked.count < Self.checkedLimit {
             // Retain the expression, so that its identity is not reused.
             self.checked[memory] = (cel, found, reads)
         }

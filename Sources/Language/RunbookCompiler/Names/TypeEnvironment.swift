@@ -130,6 +130,15 @@ final class StepTypes {
         self.steps.map(\.step.name.value)
     }
 
+    /// The paths of the secret outputs, such as `steps`, `new`, `outputs`, `password`.
+    var secretOutputs: [[String]] {
+        self.steps.indices.flatMap { index in
+            self.steps[index].step.outputs.filter { $0.kind?.value == .secret }.map {
+                ["steps", self.steps[index].step.name.value, "outputs", $0.name.value]
+            }
+        }
+    }
+
     func contains(_ name: String) -> Bool {
         self.places[name] != nil
     }

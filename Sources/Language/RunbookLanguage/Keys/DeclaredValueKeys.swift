@@ -13,7 +13,7 @@ extension KeyTable {
                 "type",
                 .word(of: DeclaredType.Kind.self),
                 required: true,
-                "The type of the value. A list contains strings."
+                "The type of the value. A list contains strings. With a secret, 'run' or 'request' shows none of its output."
             ),
             Key("values", .texts, "The possible values of an enum."),
             Key(
@@ -38,7 +38,7 @@ extension KeyTable {
         ]
     )
 
-    static let inputKinds = DeclaredType.Kind.allCases.filter { $0 != .list }
+    static let inputKinds = DeclaredType.Kind.allCases.filter { $0 != .list && $0 != .secret }
 
     static let input = KeyTable(
         "input",

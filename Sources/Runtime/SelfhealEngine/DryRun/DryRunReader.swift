@@ -4,6 +4,7 @@
 import Failover
 import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
 import RunPorts
 import RunVocabulary
@@ -42,12 +43,17 @@ struct DryRunReader {
             guard self.commands != nil || isDeclared || !["GET", "HEAD"].contains(request.method) else {
                 return nil
             }
-            return self.secrets.mask(response: await self.requests.send(revealed)).bounded(to: act.outputLimit)
+            let response = await self.requests.send(revealed)
+            return act.makesSecret
+                ? self.secrets.learn(from: response, of: act)
+                : self.secrets.mask(response: response).bounded(to: act.outputLimit)
         }
         // Such a command leaves no receipt on its host.
         revealed.repeating = .never
         let report = await self.commands?.run(revealed, on: act.node(in: self.inventory)) { _ in }
-        return report.map { self.secrets.mask($0).bounded(to: act.outputLimit) }
+        return report.map {
+            act.makesSecret ? self.secrets.learn(from: $0, of: act) : self.secrets.mask($0).bounded(to: act.outputLimit)
+        }
     }
 }
 

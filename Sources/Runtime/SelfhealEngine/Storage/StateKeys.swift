@@ -156,6 +156,11 @@ package enum StateKeys {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run.text) + place, prefix: "receipts"))
     }
 
+    /// One of a run's secret outputs, which are numbered from 0 without a gap; the key is pruned with the run.
+    static func secretOutputs(_ number: Int, of run: RunID) -> StateKey<StoredSecrets.Row> {
+        StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run.text) + "(secret \(number))", prefix: "secret"))
+    }
+
     /// The digest keeps the key short, so that it is pruned with the run.
     static func eviction(of pod: PodName, in step: StepKey, of run: RunID) -> StateKey<EvictionRecord> {
         let digest = "\(ContentDigest(of: Array("\(step.text) \(pod)".utf8)))".suffix(32)

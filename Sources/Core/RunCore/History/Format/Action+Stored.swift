@@ -30,6 +30,7 @@ extension Action {
             "output_limit": self.outputLimit, "expected": self.expected, "at": self.requestedAt,
             "affects_machine": self.affectsMachine, "deleted_paths": self.deletedPaths, "has_verify": self.hasVerify,
             "subjects": self.subjects, "drains": self.traffic.drained, "returns": self.traffic.returned,
+            "hidden_outputs": self.hiddenOutputs,
         ])
     }
 
@@ -66,6 +67,7 @@ extension Action {
         self.checkTime = try reader.optional("check_time") ?? self.timeout
         (self.affectsMachine, self.hasVerify) = (reader.flag("affects_machine"), reader.flag("has_verify"))
         (self.deletedPaths, self.subjects) = (try reader.values("deleted_paths"), try reader.values("subjects"))
+        self.hiddenOutputs = try reader.values("hidden_outputs")
         self.traffic = Traffic(drained: try reader.values("drains"), returned: try reader.values("returns"))
     }
 }
