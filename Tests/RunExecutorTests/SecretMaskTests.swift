@@ -222,6 +222,14 @@ import Testing
         #expect(stream.pass("signs & more? line one\n", isError: false) == "<secret> line one\n")
     }
 
+    @Test func `a running command masks a secret that a parallel step makes`() {
+        let secrets = RunSecrets(["token": Secret(Self.secret)])
+        let stream = secrets.streamMask()
+        #expect(stream.pass("waiting\n", isError: false) == "waiting\n")
+        secrets.add(["password": Secret("hunter22")], of: EffectID("new"))
+        #expect(stream.pass("got hunter22\n", isError: false) + stream.finish(isError: false) == "got <secret>\n")
+    }
+
     @Test func `output that only starts like a secret is eventually shown`() {
         let stream = StreamMask(self.mask)
         #expect(stream.pass("see s3cr", isError: false) == "see ")
