@@ -2,9 +2,9 @@
 runbook: rotate_password
 title: Rotate the application's PostgreSQL password
 settings:
-  role: { type: string, default: shop, description: The application's role in PostgreSQL }
-  database: { type: string, default: shop, description: The database that the role uses }
-  path: { type: string, default: /etc/shop/db_password, description: The file from which the application reads the password }
+  db_role: { type: string, default: shop, description: The application's role in PostgreSQL }
+  db_name: { type: string, default: shop, description: The database that the role uses }
+  db_password_file: { type: string, default: /etc/shop/db_password, description: The file from which the application reads the password }
 targets:
   primary: { role: postgres, labels: { pg: primary } }
   apps: { role: app }
@@ -13,7 +13,7 @@ steps:
   # After the database has changed, a host that cannot be written is locked out.
   - id: check
     title: Check that each host can take a password
-    run: { targets: apps, command: [test, -w, "${{ settings.path }}"], become: root, effect: reads }
+    run: { targets: apps, command: [test, -w, "${{ settings.db_password_file }}"], become: root, effect: reads }
 
   - id: new
     title: Generate a password
@@ -32,7 +32,7 @@ steps:
     title: Set the password in PostgreSQL
     run:
       targets: primary
-      command: [psql, --no-psqlrc, --command, '\password "${{ settings.role }}"']
+      command: [psql, --no-psqlrc, --command, '\password "${{ settings.db_role }}"']
       stdin: |
         ${{ steps.new.outputs.password }}
         ${{ steps.new.outputs.password }}
@@ -47,7 +47,7 @@ steps:
         title: Write the password
         file:
           targets: app
-          path: ${{ settings.path }}
+          path: ${{ settings.db_password_file }}
           content: "${{ steps.new.outputs.password }}\n"
           become: root
       - id: reload
@@ -61,9 +61,9 @@ steps:
       script: |
         PGPASSWORD=$(cat "$FILE") psql --no-psqlrc --no-password --command 'SELECT 1'
       env:
-        FILE: ${{ settings.path }}
+        FILE: ${{ settings.db_password_file }}
         PGHOST: ${{ primary[0].host }}
-        PGUSER: ${{ settings.role }}
-        PGDATABASE: ${{ settings.database }}
+        PGUSER: ${{ settings.db_role }}
+        PGDATABASE: ${{ settings.db_name }}
       become: root
       effect: reads
