@@ -13,6 +13,7 @@ final class MadeSecrets: Sendable {
     private struct State {
         var entries: [EffectID: Entry] = [:]
         var masked: [String]
+        var hasLoss = false
         /// Built on demand, because a resumed run adds many secrets at once.
         var mask: SecretMask?
     }
@@ -28,6 +29,11 @@ final class MadeSecrets: Sendable {
         self.state.withLock { $0.entries.isEmpty }
     }
 
+    /// Whether a secret is lost, so that no mask can find it.
+    var hasLoss: Bool {
+        self.state.withLock { $0.hasLoss }
+    }
+
     var mask: SecretMask {
         self.state.withLock { state in
             let mask = state.mask ?? SecretMask(state.masked)
@@ -39,8 +45,11 @@ final class MadeSecrets: Sendable {
     func add(_ entry: Entry, of effect: EffectID) {
         self.state.withLock { state in
             state.entries[effect] = entry
-            state.masked += ((try? entry.get()) ?? [:]).values.map { $0.reveal() }
-            state.mask = nil
+            switch entry {
+            case .success(let values):
+                (state.masked, state.mask) = (state.masked + values.values.map { $0.reveal() }, nil)
+            case .failure: state.hasLoss = true
+            }
         }
     }
 

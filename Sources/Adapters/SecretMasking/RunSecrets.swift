@@ -71,6 +71,11 @@ package struct RunSecrets: Sendable {
         self.made.add(.failure(Missing(message: cause)), of: effect)
     }
 
+    /// Whether a secret output is lost; any output may then have it, and none is shown.
+    package var hasLoss: Bool {
+        self.made.hasLoss
+    }
+
     // MARK: Substituting
 
     /// Returns the action with its secrets substituted.
@@ -188,6 +193,10 @@ package struct RunSecrets: Sendable {
     }
 
     private func mask(_ report: CommandReport, mayBeKilled: Bool) -> CommandReport {
+        var report = report
+        if self.hasLoss, report.hidden == nil, !report.wasNeverSent {
+            (report.standardOutput, report.standardError, report.headers, report.isOutputCut) = ("", "", nil, true)
+        }
         guard !self.mask.isEmpty else {
             return report
         }
@@ -211,11 +220,14 @@ package struct RunSecrets: Sendable {
 
     /// Masks the secrets in probe reports, because a server may echo what it was sent.
     package func mask(_ reports: [ProbeReport]) -> [ProbeReport] {
-        guard !self.mask.isEmpty else {
+        guard !self.mask.isEmpty || self.hasLoss else {
             return reports
         }
         return reports.map { report in
             var facts = report.facts.mapValues { self.mask($0) }
+            for field in OutputText.fields where facts[field] != nil && self.hasLoss {
+                facts[field] = .string("<secret>")
+            }
             let changed = OutputText.fields.filter { facts[$0] != report.facts[$0] }
             if !changed.isEmpty {
                 facts[OutputText.maskedFact] = .strings(changed.sorted())

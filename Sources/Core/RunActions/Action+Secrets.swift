@@ -30,6 +30,10 @@ extension Action {
         !self.hiddenOutputs.isEmpty
     }
 
+    package var isRequest: Bool {
+        if case .request = self.command { true } else { false }
+    }
+
     package var variables: [Variable] {
         let own: [Variable] =
             switch self.command {

@@ -59,3 +59,13 @@ extension PlanState {
         self.outputs?.contains(where: \.isSecret) ?? false
     }
 }
+
+extension EarlierWork {
+    /// Whether the retry skips the step that has made these secrets, and so depends on them.
+    package func reusesSecrets(of effect: EffectID) -> Bool {
+        let read = (self.trace?.readings.values.flatMap(\.results) ?? []).filter(\.isBaseline).map(\.output)
+        return (read + self.commands.filter(\.state.isCompleted).map(\.output)).contains {
+            $0?.hidden?.effect == effect
+        }
+    }
+}

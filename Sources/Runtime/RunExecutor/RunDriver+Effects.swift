@@ -56,7 +56,7 @@ extension RunDriver.Dependencies {
     ) async -> CommandReport {
         let mask = self.secrets.streamMask()
         @Sendable func show(_ text: String, isError: Bool, isRecent: Bool = false) {
-            guard !text.isEmpty else {
+            guard !text.isEmpty, !self.secrets.hasLoss else {
                 return
             }
             self.recentOutput.append(text, of: act, isError: isError)
@@ -80,11 +80,15 @@ extension RunDriver.Dependencies {
     }
 
     func inquire(_ act: Action, in inventory: Inventory) async -> CommandReport {
-        let revealed: Action
+        var revealed = act
         do {
             revealed = try self.secrets.reveal(act)
         } catch {
-            return CommandReport(.inDoubt(reason: error.message))
+            // A receipt can be read without the lost secret, but a request would have to be sent again.
+            guard self.secrets.hasLoss, !act.isRequest else {
+                return CommandReport(.inDoubt(reason: error.message))
+            }
+            revealed.holdsSecrets = !act.makesSecret
         }
         if act.makesSecret {
             return await self.makeSecret(with: revealed, on: act.node(in: inventory), isInquiry: true)

@@ -51,8 +51,7 @@ extension CommandReport {
             plain: isDetermined ? plain.text(giving: texts) : nil
         )
         // The engine itself words the error of a request that got no response.
-        let isRequest = if case .request = act.command { true } else { false }
-        (report.standardOutput, report.standardError) = ("", isRequest ? self.standardError : "")
+        (report.standardOutput, report.standardError) = ("", act.isRequest ? self.standardError : "")
         (report.headers, report.nonUTF8, report.masked, report.printedBytes) = (nil, nil, nil, nil)
         report.isOutputCut = false
         return report

@@ -61,7 +61,7 @@ actor StoredSecrets: SecretKeeper {
             return nil
         }
         let stored = StoredSecrets(of: binding.run, store: store, keys: keys, receipts: receipts)
-        try await stored.load(retrying: binding.retry?.run, into: secrets)
+        try await stored.load(retrying: binding.retry, into: secrets)
         return stored
     }
 
@@ -72,9 +72,9 @@ actor StoredSecrets: SecretKeeper {
         self.receipts = receipts
     }
 
-    private func load(retrying earlier: RunID?, into secrets: RunSecrets) async throws {
+    private func load(retrying earlier: EarlierWork?, into secrets: RunSecrets) async throws {
         var rows = try await self.rows(of: self.run)
-        var (known, next) = (Set(rows.map(\.effect)), earlier)
+        var (known, next) = (Set(rows.map(\.effect)), earlier?.run)
         while let run = next, self.counts[run] == nil {
             for row in try await self.rows(of: run) where known.insert(row.effect).inserted {
                 try await self.append(row)
@@ -89,7 +89,13 @@ actor StoredSecrets: SecretKeeper {
                 let content: Content = try? JSONDecoding.decode(from: JSON(parsing: bytes)),
                 content.effect == row.effect
             else {
-                secrets.lose(row.effect, because: "\(self.keys.file(.signing)) does not have the key that encrypted it")
+                // A retry that makes a new secret does not miss the earlier one.
+                if row.effect.text.hasPrefix(self.run.text + ".") || earlier?.reusesSecrets(of: row.effect) == true {
+                    secrets.lose(
+                        row.effect,
+                        because: "\(self.keys.file(.signing)) does not have the key that encrypted it"
+                    )
+                }
                 continue
             }
             let outputs = KeptOutputs(
