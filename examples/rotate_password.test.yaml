@@ -57,3 +57,20 @@ cases:
   - case: a host that cannot log in fails the run
     commands: [{ step: log_in, on: app1, fails: always }]
     expect: { outcome: failed, path: [..., log_in] }
+
+  - case: a command that hangs fails the run at its step
+    table:
+      - { row: check, commands: [{ step: check, hangs: always }], expect: { path: [check] } }
+      - { row: new, commands: [{ step: new, hangs: always }], expect: { path: [check, new] } }
+      - { row: set_password, commands: [{ step: set_password, hangs: always }], expect: { path: [..., set_password] } }
+      - { row: write, commands: [{ step: write, hangs: always }], expect: { path: [..., "each[0]/write"] } }
+      - { row: reload, commands: [{ step: reload, hangs: always }], expect: { path: [..., "each[0]/reload"] } }
+      - { row: log_in, commands: [{ step: log_in, hangs: always }], expect: { path: [..., log_in] } }
+    expect: { outcome: failed }
+
+  - case: no password is made if two nodes are labelled as the primary
+    cluster: { nodes: { db2: { roles: postgres, labels: { pg: primary } } } }
+    expect: { outcome: failed, path: [check, new] }
+
+cannot_be_walked:
+  - { step: each, on: skipped, because: the run does not start without application hosts }

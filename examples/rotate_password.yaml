@@ -38,6 +38,7 @@ steps:
         ${{ steps.new.outputs.password }}
       become: postgres
       effect: changes
+    timeout: 1m
 
   - id: each
     title: Give each host the password
