@@ -75,7 +75,7 @@ struct SecretOutputTests {
 
         func lastRun() async throws -> String {
             let text = try await self.run("runs", "--format", "json").output
-            return String(try #require(text.firstMatch(of: /"id": ?"([^"]+)"/)).1)
+            return String(try #require(text.firstMatch(of: /"run": ?"([^"]+)"/)).1)
         }
 
         /// Returns the places that have one of the secrets.
