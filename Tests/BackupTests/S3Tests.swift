@@ -42,9 +42,9 @@ import Testing
         #expect(try await server.put("backups/site/ab/selfheal-20200101T000000.000Z.backup"))
         let location = try BackupLocation("s3://backups/site/a", settings: BackupSettings(), environment: variables)
         try await location.checkBucket(timeout: .seconds(120))
-        #expect(
-            try await location.prune(before: Instant(milliseconds: .max)).map { location.path(of: $0.name) } == [small]
-        )
+        let listed = try await location.list()
+        #expect(listed.map { location.path(of: $0.name) } == [small, large])
+        try await location.delete(listed[0].name)
         #expect(try await location.list().map { location.path(of: $0.name) } == [large])
 
         variables["AWS_SECRET_ACCESS_KEY"] = "wrong-secret"

@@ -42,11 +42,16 @@ import Testing
         return try await schedule.advance(to: SystemWallClock().now)
     }
 
-    @Test func `missed occurrences cause one backup, and expired backups are deleted`() async throws {
+    @Test func `missed occurrences cause one backup, and only the store's own expired backups are deleted`()
+        async throws
+    {
         let project = try Project.withBackups(Self.settings)
         let engine = try await Self.engine(of: project)
-        let (expired, foreign) = ("selfheal-20200101T000000.000Z.backup", "selfheal-20200101T000000.000Z.backup.keep")
-        for name in [expired, foreign] {
+        try await engine.adoptDeployment()
+        let old = "selfheal-20200101T000000.000Z"
+        let expired = "\(old).\(Deployment.name(of: engine.configuration)).backup"
+        let kept = ["\(old).backup", "\(old).backup.keep", "\(old).00000000.backup"]
+        for name in [expired] + kept {
             _ = try Selfheal.write("", name, in: project.path("backups"))
         }
         #expect(try await Self.restart(engine).isEmpty)
@@ -56,7 +61,7 @@ import Testing
         try await engine.setBackupState(behind)
         #expect(try await Self.restart(engine).count == 2)
         let names = project.names(in: "backups")
-        #expect(names.count == 2 && names[0] == foreign)
+        #expect(names.count == 4 && kept.allSatisfy(names.contains) && !names.contains(expired))
         #expect(try await Self.restart(engine).isEmpty)
         // A crash may come between the backup and its record.
         try await engine.setBackupState(behind)

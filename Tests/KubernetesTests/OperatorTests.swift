@@ -108,6 +108,13 @@ extension OnKubernetes {
             #expect(message?.contains("the Service 'own' does not belong") == true)
             #expect(try await namespace.field("spec.selector", of: "services/own") == nil)
 
+            let unclaimed = try Self.example().replacing("name: production", with: "name: trial").split(separator: "\n")
+            try await namespace.apply(unclaimed.filter { !$0.contains("claimName") }.joined(separator: "\n"))
+            try await reason("InvalidConfiguration", of: "trial")
+            #expect(try await namespace.field("metadata.uid", of: "deployments/trial") == nil)
+            try await namespace.api("PATCH", "kafkahealers/trial", #"{"spec":{"config":{"store":{"ephemeral":true}}}}"#)
+            try await reason("Starting", of: "trial")
+
             try await namespace.api("DELETE", "kafkahealers/production")
             try await waitUntil("the objects to be removed") {
                 try await ["deployments/production", "configmaps/production-config", "services/production"].asyncMap {

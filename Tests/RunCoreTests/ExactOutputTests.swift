@@ -52,13 +52,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("out.contains('db')", false), ("steps.read.outputs.password != ''", false),
+        ("out.contains('db')", false), ("steps.read.outputs.login != ''", false),
         ("steps.read.outputs.host == 'db'", true),
     ])
     func `of masked output, only the other values are known`(condition: String, isKnown: Bool) throws {
-        var report = Self.printed("host=db\npassword=abc\n")
-        report.replaceOutput(masked: "host=db\npassword=***\n", errors: "")
-        let outputs = ", outputs: { host: { type: string }, password: { type: string } }"
+        var report = Self.printed("host=db\nlogin=abc\n")
+        report.replaceOutput(masked: "host=db\nlogin=***\n", errors: "")
+        let outputs = ", outputs: { host: { type: string }, login: { type: string } }"
         let run = try Self.run("  - ensure: \(condition)", after: report, outputs: outputs)
         #expect(run.finish?.outcome == (isKnown ? RunOutcome.succeeded : .escalated))
         #expect(run.finish?.reason.contains("had a secret, which was masked") == !isKnown)

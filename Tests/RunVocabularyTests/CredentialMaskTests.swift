@@ -12,8 +12,26 @@ import Testing
         ("amqp://app:p@ss@mq:5672/v failed", "amqp://app:***@mq:5672/v failed"),
         ("https://token@git/x", "https://***@git/x"),
         ("http://web:80/a@b password= password=<secret> ://", "http://web:80/a@b password= password=<secret> ://"),
+        ("GET /?api_token=abc failed; token_count=3", "GET /?api_token=*** failed; token_count=3"),
+        ("-db.password = abc\n+  secret_key: abc # new", "-db.password = ***\n+  secret_key: *** # new"),
+        (#"{"user": "a", "apiKey": "b c", "token": 5}"#, #"{"user": "a", "apiKey": "***", "token": 5}"#),
+        ("password=$ecret1 pass=$2a$10", "password=*** pass=***"),
     ])
     func `passwords and the credentials of URLs are masked`(text: String, masked: String) {
         #expect(text.maskingCredentials == masked && masked.maskingCredentials == masked)
+    }
+
+    @Test(arguments: [
+        "passwd: user unknown", "cannot read the token: denied", "token == 'a'", "use_token=true key_file=/etc/a",
+        #"PGPASSWORD="$DB_PASSWORD" TOKEN=$(issue) PASS=${{ parameters.pass }} SECRET=<secret:SHOP_SECRET>"#,
+    ])
+    func `sentences, references and code are kept`(text: String) {
+        #expect(text.maskingCredentials == text)
+    }
+
+    @Test func `a name that only resembles a secret's is none`() {
+        let secrets = ["api_token", "passphrase", "secret_key", "PGPASSWORD", "dbPass", "password_new", "X-Api-Key"]
+        let others = ["token_count", "key_file", "password_file", "bypass", "secret_name", "key", "new", "public_key"]
+        #expect((secrets + others).filter(SecretNames.isSecret) == secrets)
     }
 }

@@ -23,8 +23,8 @@ import Testing
         )
     }
 
-    @Test(arguments: ["https://h/x", "https://h/x\n", "https://h/x\r\nmore\n"])
-    func `a secret file gives its first line, without the inline-secret warning`(secret: String) {
+    @Test(arguments: ["https://h/x", "https://h/x\n", "\nhttps://h/x\r\n\n"])
+    func `a secret file gives its only line, without the inline-secret warning`(secret: String) {
         let loaded = Self.load(secret)
         #expect(loaded.diagnostics == [])
         let urls = loaded.configuration?.channels.map {
@@ -34,12 +34,23 @@ import Testing
         #expect(loaded.result.sought == ["selfheal.yaml", "/etc/selfheal/secrets/chat"])
     }
 
-    @Test(arguments: [nil, "", "\nhttps://h/x", String(repeating: "x", count: 65_537)] as [String?])
+    @Test(arguments: [nil, "", "https://h/x\nmore", String(repeating: "x", count: 65_537)] as [String?])
     func `an unusable secret file is reported once, where it is named`(secret: String?) {
         let loaded = Self.load(secret)
         #expect(loaded.diagnostics.map(\.code.number) == [567])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❷"]])
         #expect(loaded.configuration == nil)
+    }
+
+    @Test func `a setting gets all lines as one secret, and a part of a line gets only one`() throws {
+        let (key, site) = ("{\n\"key\": \"k\",\n\"uri\": \"https://h/x\"\n}\n", "cluster: { nodes: [{ host: a }] }\n")
+        let whole = Loaded(site + "settings: { account: \"${file:key}\" }", files: ["/etc/selfheal/key": key])
+        let configuration = try #require(whole.configuration)
+        var used: [Secret<String>] = []
+        #expect(try configuration.secrets.reveal(configuration.settings[0].value.value, used: &used) == key)
+        #expect(used.map { $0.reveal() } == [key])
+        let part = Loaded(site + "settings: { header: \"Bearer ${file:key}\" }", files: ["/etc/selfheal/key": key])
+        #expect(part.diagnostics.map(\.code.number) == [567])
     }
 
     @Test func `a command that sends no notifications loads without the channel`() {

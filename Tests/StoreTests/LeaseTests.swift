@@ -51,9 +51,14 @@ import Testing
         }
 
         /// Takes the lease whether or not it is free.
-        func seize(_ name: String) async throws -> LeaseGrant? {
+        func seize(_ name: String, isLossless: Bool = false) async throws -> LeaseGrant? {
             let identity = try self.election(name).identity
-            return try await self.table.acquire(after: self.table.read(), as: identity, duration: .seconds(1))
+            return try await self.table.acquire(
+                after: self.table.read(),
+                as: identity,
+                duration: .seconds(1),
+                isLossless: isLossless
+            )
         }
     }
 
@@ -153,8 +158,10 @@ import Testing
         #expect(try await site.seize("c")?.mayHaveLostCommits == !wasSynchronous)
     }
 
-    @Test func `without the WAL functions, another server still fences the holder, but no loss is marked`() async throws
-    {
+    @Test(arguments: [false, true])
+    func `without the WAL functions, another server fences the holder, and may have lost commits`(
+        isLossless: Bool
+    ) async throws {
         let database = try #require(try await StorePlace(.postgres).database)
         #expect(try await PostgresTimeline.refusal(by: database) == nil)
         try await database.query("ALTER FUNCTION pg_catalog.pg_current_wal_lsn() RENAME TO hidden_lsn")
@@ -166,8 +173,8 @@ import Testing
         try await database.query("UPDATE selfheal_lease SET timeline = timeline + 1, is_synchronous = false")
         let refusal = await #expect(throws: StoreError.self) { try await database.query(write) }
         #expect(refusal?.code == .rejected(sqlState: "SH001"))
-        let next = try #require(try await site.seize("b"))
-        #expect(next.term >= old.term + 1_000_000 && !next.mayHaveLostCommits)
+        let next = try #require(try await site.seize("b", isLossless: isLossless))
+        #expect(next.term >= old.term + 1_000_000 && next.mayHaveLostCommits == !isLossless && !next.detectsPromotions)
     }
 
     /// Each character is one check at an interval of 10 seconds, and `x` means that there was no leader.

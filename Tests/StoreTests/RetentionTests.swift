@@ -61,6 +61,10 @@ private struct PowerFailure: Error {}
             (RetentionPolicy(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
             (RetentionPolicy(endedBefore: 3_000, keeping: 0), ["run-1", "run-2"]),
             (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
+            (
+                RetentionPolicy(endedBefore: 10_000, olderThan: 3_500, keeping: 2, sparing: ["run-1", "run-3"]),
+                ["run-2"]
+            ),
             (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
         ]
     )

@@ -87,9 +87,10 @@ package struct StoreFinding: Hashable, Sendable {
         self.findings += facts.problems.map { Finding("store", .wrong, message: $0) }
         if let refusal = facts.walRefusal {
             let detail =
-                "the database refuses the WAL functions (\(refusal)), so Selfheal will not freeze after a promotion "
-                + "that loses commits"
-            let remedy = "replicate synchronously, as Aurora does within a region, or allow pg_current_wal_lsn()"
+                "the database refuses the WAL functions (\(refusal)), so Selfheal cannot tell a restart from a "
+                + "promotion, and freezes after both"
+            let remedy =
+                "allow pg_current_wal_lsn(), or set 'store: { lossless_promotions: true }' if a promotion never loses commits"
             self.findings.append(Finding("store", .note, detail, remedy: remedy))
         }
         if let freeze = facts.freeze {

@@ -19,7 +19,7 @@ package enum SecretReading {
     package static func read(
         _ source: SecretSource,
         evenIfExposed: Bool = false,
-        extent: SecretFile.Extent = .firstLine
+        extent: SecretFile.Extent = .oneLine
     ) throws(Problem) -> Secret<String> {
         switch source {
         case .variable(let name):

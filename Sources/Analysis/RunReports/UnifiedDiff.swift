@@ -86,7 +86,9 @@ package struct UnifiedDiff {
 
     private static func text(of line: Line, isHidden: Bool) -> [String] {
         let hasBreak = line.bytes.last == 0x0A
-        let text = isHidden ? "<hidden>" : String(decoding: line.bytes.dropLast(hasBreak ? 1 : 0), as: UTF8.self)
+        // Masking follows the comparison, so that a changed password is still a changed line.
+        let whole = String(decoding: line.bytes.dropLast(hasBreak ? 1 : 0), as: UTF8.self)
+        let text = isHidden ? "<hidden>" : whole.maskingCredentials
         let shown = text.count > Self.widthLimit ? "\(text.prefix(Self.widthLimit))…" : text
         return ["\(line.mark)\(shown.printableLines)"] + (hasBreak ? [] : ["\\ No newline at end of file"])
     }

@@ -2,43 +2,115 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension String {
-    /// The text with `***` for each value of `password=` and for the credentials in each URL.
+    /// The text with `***` for each value that follows a secret's name, and for the credentials in each URL.
     ///
-    /// It hides the secrets of other programs, which Selfheal knows only by their form.
+    /// It hides the secrets of other programs, which Selfheal knows only by their form: `NAME=VALUE`, `NAME = VALUE`,
+    /// `"NAME": "VALUE"`, and a line that is `NAME: VALUE`.
     package var maskingCredentials: String {
-        var (masked, rest) = ([UInt8](), Array(self.utf8)[...])
-        while let byte = rest.popFirst() {
-            masked.append(byte)
-            var secret: Range<Int>?
-            if byte == UInt8(ascii: "="), masked.suffix(9).map({ $0 | 0x20 }).elementsEqual("password=".utf8) {
-                secret = Self.password(atStartOf: rest)
-            } else if byte == UInt8(ascii: "/"), masked.suffix(3).elementsEqual("://".utf8) {
-                secret = Self.credentials(atStartOf: rest)
+        let bytes = Array(self.utf8)
+        var (masked, copied, position) = ([UInt8](), 0, 0)
+        while position < bytes.count {
+            guard let secret = bytes[...].credential(after: position), !secret.isEmpty, !bytes[secret].revealsNothing
+            else {
+                position += 1
+                continue
             }
-            if let secret, !secret.isEmpty, !rest[secret].elementsEqual("<secret>".utf8) {
-                masked += rest[..<secret.lowerBound]
-                masked += "***".utf8
-                rest = rest[secret.upperBound...]
-            }
+            masked += bytes[copied..<secret.lowerBound]
+            masked += "***".utf8
+            (copied, position) = (secret.upperBound, secret.upperBound)
         }
-        return String(decoding: masked, as: UTF8.self)
+        return copied == 0 ? self : String(decoding: masked + bytes[copied...], as: UTF8.self)
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// The end of a name decides whether it is a secret's, so only that much is read.
+    private static let nameLimit = 64
+
+    /// Returns the credential that the separator at an index introduces.
+    fileprivate func credential(after index: Int) -> Range<Int>? {
+        guard self[index] == UInt8(ascii: "=") || self[index] == UInt8(ascii: ":") else {
+            return nil
+        }
+        let (before, rest) = (self[..<index], self[(index + 1)...])
+        if self[index] == UInt8(ascii: "=") {
+            // In `password= user=a`, the password is empty.
+            let head = before.droppingLast(" \t")
+            guard head.beforeSecretName != nil, head.count == before.count || rest.first != UInt8(ascii: "=") else {
+                return nil
+            }
+            let value = head.count == before.count ? rest : rest.dropping(" \t")
+            return value.quotedValue ?? value.word.indices
+        }
+        if rest.starts(with: "//".utf8) {
+            return rest.dropFirst(2).userInfo
+        }
+        let head = before.droppingLast("\"'\\")
+        guard let lead = head.beforeSecretName else {
+            return nil
+        }
+        let value = rest.dropping(" \t")
+        guard head.count == before.count else {
+            return value.quotedValue
+        }
+        guard value.count < rest.count, lead.droppingLast(" \t+-#|").last ?? 0 < UInt8(ascii: " ") else {
+            return nil
+        }
+        // A sentence such as `passwd: user unknown` is no assignment.
+        let isAlone = { value.dropFirst(value.word.count).dropping(" \t").first.map("\r\n#".utf8.contains) ?? true }
+        return value.quotedValue ?? (isAlone() ? value.word.indices : nil)
     }
 
-    private static func password(atStartOf text: ArraySlice<UInt8>) -> Range<Int> {
+    /// The text before the name with which it ends, or `nil` unless that is a secret's name.
+    private var beforeSecretName: Self? {
+        let length = self.suffix(Self.nameLimit).reversed().prefix { $0.isInName || "-.".utf8.contains($0) }.count
+        return SecretNames.isSecret(String(decoding: self.suffix(length), as: UTF8.self)) ? self.dropLast(length) : nil
+    }
+
+    private var word: Self {
+        self.prefix { $0 > UInt8(ascii: " ") && $0 != UInt8(ascii: "\"") }
+    }
+
+    private var quotedValue: Range<Int>? {
         // Inside JSON, the quotes are escaped.
-        let start = text.dropFirst(text.first == UInt8(ascii: "\\") ? 1 : 0)
+        let start = self.dropFirst(self.first == UInt8(ascii: "\\") ? 1 : 0)
         guard let quote = start.first, "\"'".utf8.contains(quote) else {
-            return text.prefix { $0 > UInt8(ascii: " ") && $0 != UInt8(ascii: "\"") }.indices
+            return nil
         }
         let value = start.dropFirst().prefix { $0 != quote && $0 != UInt8(ascii: "\n") }
         return value.dropLast(value.last == UInt8(ascii: "\\") ? 1 : 0).indices
     }
 
-    /// Returns the password, or else the user, which may be a token.
-    private static func credentials(atStartOf text: ArraySlice<UInt8>) -> Range<Int>? {
-        let authority = text.prefix { $0 > UInt8(ascii: " ") && !"/\"".utf8.contains($0) }
+    /// The password at the start of a URL's authority, or else the user, which may be a token.
+    private var userInfo: Range<Int>? {
+        let authority = self.prefix { $0 > UInt8(ascii: " ") && !"/\"".utf8.contains($0) }
         return authority.lastIndex(of: UInt8(ascii: "@")).map { end in
             (authority[..<end].firstIndex(of: UInt8(ascii: ":")).map { $0 + 1 } ?? authority.startIndex)..<end
         }
+    }
+
+    /// Whether a value is a switch, a placeholder, or the code that fetches the secret, which an approver must see.
+    fileprivate var revealsNothing: Bool {
+        let name = self.dropFirst().prefix { $0.isInName && $0 < UInt8(ascii: "a") }
+        let isVariable =
+            self.first == UInt8(ascii: "$") && name.first ?? 0 > UInt8(ascii: "9")
+            && self.dropFirst(1 + name.count).first.map(";&|)'".utf8.contains) ?? true
+        return isVariable || ["<secret", "<known", "${", "$("].contains { self.starts(with: $0.utf8) }
+            || ["true", "false", "|", ">"].contains { self.elementsEqual($0.utf8) }
+    }
+
+    private func dropping(_ characters: String) -> Self {
+        self.drop(while: characters.utf8.contains)
+    }
+
+    private func droppingLast(_ characters: String) -> Self {
+        self.dropLast(self.reversed().prefix(while: characters.utf8.contains).count)
+    }
+}
+
+extension UInt8 {
+    fileprivate var isInName: Bool {
+        (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20) || self == UInt8(ascii: "_")
+            || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self)
     }
 }

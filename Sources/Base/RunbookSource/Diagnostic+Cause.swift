@@ -17,6 +17,8 @@ extension Diagnostic {
         case unknownField(String, record: String)
         /// The configuration lacks approvers for a gate.
         case missingApprovers
+        /// A plain text has the name of a secret; it is a parameter of the runbook, or else a setting.
+        case plainSecret(String, parameterOf: String?)
     }
 
     /// The kind of YAML value that a key needs.

@@ -17,7 +17,7 @@ package struct CheckedRunbook {
     ///
     /// Each mistake is reported once, and those that a comment allows are omitted.
     package let diagnostics: [Diagnostic]
-    /// `nil` if there is an error.
+    /// `nil` if there is an error that no configuration can remove.
     package let plan: Plan?
     /// The names in scope at each step, if they were requested.
     package let names: NameScopes?
@@ -65,7 +65,8 @@ package struct CheckedRunbook {
             in: document.file,
             document.root
         )
-        self.plan = diagnostics.hasFatalErrors || self.diagnostics.hasErrors ? nil : compiled?.plan
+        let isRefused = self.diagnostics.contains { $0.severity == .error && !$0.awaitsConfiguration }
+        self.plan = diagnostics.hasFatalErrors || isRefused ? nil : compiled?.plan
     }
 
     package init(_ file: SourceFile, loader: RunbookLoader = .none, keepsNames: Bool = false) {

@@ -39,6 +39,10 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var storeGroup: String?
     /// The URL of the PostgreSQL database that replaces the SQLite file, if any.
     package var storePostgres: Secret<String>?
+    /// Whether the site accepts that the store's directory is deleted with a checkout or a pod.
+    package var isStoreEphemeral = false
+    /// Whether a promotion that cannot be detected is known to lose no commits.
+    package var hasLosslessPromotions = false
     package var highAvailability = HighAvailabilitySettings()
     package var backup = BackupSettings()
     package var takeover = TakeoverSettings()
@@ -99,6 +103,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         self.storeDirectory == other.storeDirectory && self.storeGroup == other.storeGroup
             && self.storeWithoutPassword == other.storeWithoutPassword
             && self.highAvailability == other.highAvailability
+            && self.hasLosslessPromotions == other.hasLosslessPromotions
     }
 
     /// The URL of the database without the password after its user, which can be rotated.
@@ -315,7 +320,7 @@ extension FileFormat {
     package static let configuration = FileFormat(
         title: "Selfheal configuration",
         description:
-            "selfheal.yaml describes the cluster, the approvers and the notification channels. In a value, ${NAME} inserts an environment variable, ${file:PATH} the first line of a file, ${vault:PATH#KEY} a secret from Vault and ${consul:KEY} a value from Consul. A relative path is resolved from the directory of its file.",
+            "selfheal.yaml describes the cluster, the approvers and the notification channels. In a value, ${NAME} inserts an environment variable, ${file:PATH} the text of a file, ${vault:PATH#KEY} a secret from Vault and ${consul:KEY} a value from Consul. A relative path is resolved from the directory of its file.",
         keys: SelfhealConfiguration.keys
     )
 }
@@ -428,6 +433,18 @@ extension SelfhealConfiguration {
                 .text,
                 \Self.storeGroup,
                 "The Unix group that may use the control socket, besides the engine's user and root."
+            ),
+            Key(
+                "ephemeral",
+                .flag,
+                \Self.isStoreEphemeral,
+                "Whether the store may be lost: in a checkout that git-sync replaces, or in a KafkaHealer without a volume."
+            ),
+            Key(
+                "lossless_promotions",
+                .flag,
+                \Self.hasLosslessPromotions,
+                "Whether a database that refuses the WAL functions never loses a commit. Otherwise each of its restarts causes a freeze."
             ),
         ]
     )

@@ -15,6 +15,8 @@ package struct BackupCreation: Sendable {
     private let configuration: SelfhealConfiguration
     private let files: [String]
     private let keys: BackupKeys?
+    /// The deployment whose schedule asks for the backup.
+    var owner: String?
 
     /// `files` are the paths of the configuration and the runbooks, and without `keys` the backup is not encrypted.
     package init(of configuration: SelfhealConfiguration, files: [String], keys: BackupKeys?) {
@@ -106,7 +108,7 @@ package struct BackupCreation: Sendable {
         )
         try BackupArchive(manifest: manifest, files: files, auditKeys: auditKeys)
             .write(to: path, database: database, keys: self.keys)
-        return StoredBackup(createdAt: now, size: try OpenFile(reading: path).size)
+        return StoredBackup(createdAt: now, size: try OpenFile(reading: path).size, owner: self.owner)
     }
 
     /// Splits an absolute form of the path, and follows no link at its end, because the files refer to each other that way.

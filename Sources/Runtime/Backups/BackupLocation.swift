@@ -89,21 +89,25 @@ package struct BackupLocation: Sendable, CustomStringConvertible {
         }
     }
 
-    /// Deletes the backups from before a time, except for the newest one, and returns them.
-    package func prune(before cutoff: Instant) async throws -> [StoredBackup] {
-        let expired = try await self.list().dropLast().filter { $0.createdAt < cutoff }
-        for name in expired.map(\.name) {
-            switch self.kind {
-            case .bucket(let bucket): try await bucket.delete(name)
-            case .directory:
-                try await onOwnThread {
-                    guard unlink(self.path(of: name)) == 0 || errno == ENOENT else {
-                        throw BackupError.system("delete \(self.path(of: name))")
-                    }
+    /// Deletes the scheduled backups of one deployment from before a time, except for its newest one, and returns them.
+    func prune(of owner: String, before cutoff: Instant) async throws -> [StoredBackup] {
+        let expired = try await self.list().filter { $0.owner == owner }.dropLast().filter { $0.createdAt < cutoff }
+        for backup in expired {
+            try await self.delete(backup.name)
+        }
+        return expired
+    }
+
+    package func delete(_ name: String) async throws {
+        switch self.kind {
+        case .bucket(let bucket): try await bucket.delete(name)
+        case .directory:
+            try await onOwnThread {
+                guard unlink(self.path(of: name)) == 0 || errno == ENOENT else {
+                    throw BackupError.system("delete \(self.path(of: name))")
                 }
             }
         }
-        return expired
     }
 
     /// Passes a local path of a backup to `body`, with a directory for temporary files.

@@ -101,18 +101,22 @@ package struct BackupSchedule: Sendable {
         var configuration = self.engine.configuration
         configuration.backup = settings
         let location = try BackupLocation(nil, settings: configuration.backup, environment: self.environment)
+        try await self.engine.adoptDeployment()
+        let owner = Deployment.name(of: configuration)
         let backup: StoredBackup
         // If the storage cannot be listed, writing to it reports the reason or creates the missing directory.
-        if let found = try? await location.list().last(where: { due <= $0.createdAt && $0.createdAt <= now }) {
+        let own = (try? await location.list().filter { $0.owner == owner }) ?? []
+        if let found = own.last(where: { due <= $0.createdAt && $0.createdAt <= now }) {
             backup = found
         } else {
             let files = try await onOwnThread(self.files)
-            backup = try await BackupCreation(of: configuration, files: files, keys: configuration.backup.keys())
-                .write(to: location)
+            var creation = try BackupCreation(of: configuration, files: files, keys: configuration.backup.keys())
+            creation.owner = owner
+            backup = try await creation.write(to: location)
             events.append(.created(path: location.path(of: backup.name), size: backup.size))
         }
         let retention = Int64(configuration.backup.retentionDays) * Self.day.count
-        let pruned = try await location.prune(before: Instant(milliseconds: now.milliseconds - retention))
+        let pruned = try await location.prune(of: owner, before: Instant(milliseconds: now.milliseconds - retention))
         events += pruned.isEmpty ? [] : [.pruned(count: pruned.count)]
         return backup.createdAt
     }

@@ -72,8 +72,15 @@ package struct MigrationBackup: Sendable {
         // The backup stays in the store's directory, so a key that cannot be read must not keep the daemon from starting.
         let keys = try? settings.keys()
         let backup = try await body(BackupCreation(of: self.configuration, files: [], keys: keys), location)
-        // Attempts that fail after their backup must not fill the disk.
-        _ = try? await location.prune(before: backup.createdAt)
+        // Attempts that fail after their backup must not fill the disk, and the directory may be a link to other backups.
+        let latest = LocalMarker(
+            "\(directory.split(separator: "/").last ?? "").latest",
+            beside: self.configuration.storeDirectory
+        )
+        if let earlier = latest.value, earlier != backup.name, StoredBackup(name: earlier, size: 0) != nil {
+            try? await location.delete(earlier)
+        }
+        latest.set(backup.name)
         return "the \(keys == nil ? "unencrypted" : "encrypted") backup \(location.path(of: backup.name))"
     }
 

@@ -13,10 +13,14 @@ package struct StoredBackup: Hashable, Sendable {
     package let createdAt: Instant
     /// The size in bytes.
     package let size: Int
+    /// The deployment whose schedule has created it, and may delete it; `nil` for any other backup.
+    let owner: String?
 
     /// Fails for a file that is not named like a backup, which is therefore never listed or deleted.
     init?(name: String, size: Int) {
-        let digits = name.filter { $0.isASCII && $0.isNumber }.compactMap(\.wholeNumberValue)
+        let parts = name.split(separator: ".")
+        let owner = parts.count == 4 ? String(parts[2]) : nil
+        let digits = parts.prefix(2).joined().filter { $0.isASCII && $0.isNumber }.compactMap(\.wholeNumberValue)
         guard digits.count == 17 else {
             return nil
         }
@@ -27,21 +31,22 @@ package struct StoredBackup: Hashable, Sendable {
         (time.tm_year, time.tm_mon, time.tm_mday) = (number(0..<4) - 1900, number(4..<6) - 1, number(6..<8))
         (time.tm_hour, time.tm_min, time.tm_sec) = (number(8..<10), number(10..<12), number(12..<14))
         let createdAt = Instant(milliseconds: Int64(timegm(&time)) * 1_000 + Int64(number(14..<17)))
-        guard name == Self.name(at: createdAt) else {
+        guard name == Self.name(at: createdAt, owner: owner) else {
             return nil
         }
-        (self.name, self.createdAt, self.size) = (name, createdAt, size)
+        self.init(createdAt: createdAt, size: size, owner: owner)
     }
 
-    init(createdAt: Instant, size: Int) {
-        (self.name, self.createdAt, self.size) = (Self.name(at: createdAt), createdAt, size)
+    init(createdAt: Instant, size: Int, owner: String?) {
+        self.name = Self.name(at: createdAt, owner: owner)
+        (self.createdAt, self.size, self.owner) = (createdAt, size, owner)
     }
 
-    /// Returns a name such as `selfheal-20261121T020000.042Z.backup`.
-    private static func name(at moment: Instant) -> String {
+    /// Returns a name such as `selfheal-20261121T020000.042Z.backup`, or `selfheal-20261121T020000.042Z.OWNER.backup`.
+    private static func name(at moment: Instant, owner: String?) -> String {
         let time = CivilDateTime(unixMilliseconds: moment.milliseconds)
         let fraction = String(1_000 + moment.milliseconds % 1_000).dropFirst()
-        return
-            "\(self.prefix)\(time.dateText.filter(\.isNumber))T\(time.timeText.filter(\.isNumber)).\(fraction)Z.backup"
+        let stamp = "\(time.dateText.filter(\.isNumber))T\(time.timeText.filter(\.isNumber)).\(fraction)Z"
+        return "\(self.prefix)\(stamp)\(owner.map { ".\($0)" } ?? "").backup"
     }
 }

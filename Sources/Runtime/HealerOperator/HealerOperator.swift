@@ -126,7 +126,7 @@ package struct HealerOperator: Sendable {
                 return (Condition(reason: "NameInUse", message: message), 0)
             }
         }
-        if let error = healer.configurationError {
+        if let error = healer.configurationError ?? healer.storeRefusal {
             return (Condition(reason: "InvalidConfiguration", message: "\(error); nothing was changed"), ready)
         }
         _ = try await self.apply(healer.configMap, at: configMap)
@@ -165,7 +165,7 @@ package struct HealerOperator: Sendable {
         else {
             return Condition(reason: "Starting", message: "the daemon's pod is not ready yet")
         }
-        let warning = healer.hasDurableStore ? "" : ", but its store is lost with its pod; set 'claimName'"
+        let warning = healer.hasDurableStore ? "" : ", but its store is lost with its pod"
         return Condition(isReady: true, reason: "Running", message: "the daemon is ready\(warning)")
     }
 

@@ -38,6 +38,14 @@ struct KafkaHealer {
         self.spec["claimName"] != nil || self.spec["config"]?["store"]?["postgres"] != nil
     }
 
+    /// The reason that the resource is not applied, if its store would be lost without that being declared.
+    var storeRefusal: String? {
+        self.hasDurableStore || self.spec["config"]?["store"]?["ephemeral"] == true
+            ? nil
+            : "the store would be lost with the pod; set 'claimName' to a PersistentVolumeClaim, or accept the loss "
+                + "with 'store: { ephemeral: true }' in 'config'"
+    }
+
     func owns(_ object: JSON) -> Bool {
         object["metadata"]?["ownerReferences"]?.arrayValue?.contains { $0["uid"]?.stringValue == self.uid } ?? false
     }

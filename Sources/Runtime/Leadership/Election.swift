@@ -169,7 +169,13 @@ package final class Election: Sendable {
                 throw StoreError(.unreachable, error.message)
             }
         }
-        guard var grant = try await self.table.acquire(after: state, as: self.identity, duration: self.duration) else {
+        let acquired = try await self.table.acquire(
+            after: state,
+            as: self.identity,
+            duration: self.duration,
+            isLossless: self.configuration.hasLosslessPromotions
+        )
+        guard var grant = acquired else {
             await self.etcd?.release()
             return nil
         }

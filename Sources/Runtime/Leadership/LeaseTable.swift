@@ -74,6 +74,8 @@ package struct LeaseGrant: Sendable {
     package let term: UInt64
     /// Whether the database was promoted and may have lost commits.
     package let mayHaveLostCommits: Bool
+    /// Whether the database tells a promotion from a restart.
+    package let detectsPromotions: Bool
     /// Whether a standby has taken over from the primary site.
     package let isTakeover: Bool
     /// The instance whose lease ran out, if it was another one and was not asked to step down.
@@ -166,11 +168,12 @@ package struct LeaseTable: Sendable {
     /// Takes the lease and starts a new term, unless the lease has changed since `state`.
     ///
     /// A promoted database may have lost terms, so the term then jumps beyond all that it can have issued. Without
-    /// the WAL functions a promotion looks like a restart, so no loss is recorded.
+    /// the WAL functions a promotion looks like a restart, so both record a loss unless the database `isLossless`.
     func acquire(
         after state: LeaseState,
         as identity: InstanceIdentity,
-        duration: Duration
+        duration: Duration,
+        isLossless: Bool = false
     ) async throws(StoreError) -> LeaseGrant? {
         let sql = """
             WITH old AS (
@@ -184,15 +187,16 @@ package struct LeaseTable: Sendable {
             )
             UPDATE selfheal_lease SET holder = $2, token = $3, place = $4, duration_ms = $5::bigint,
                 revision = revision + 1, renewed_at = clock_timestamp(), step_down = false,
-                lost_commits = lost_commits OR (is_promoted AND is_certain AND NOT is_synchronous),
+                lost_commits = lost_commits OR (is_promoted AND NOT is_synchronous AND (is_certain OR NOT $7::boolean)),
                 timeline = \(PostgresTimeline.current), is_synchronous = \(Self.isSynchronous),
                 is_takeover = $6::boolean AND (is_takeover OR holder IS DISTINCT FROM $2),
                 confirmed = CASE WHEN $6::boolean THEN $2 END
-            FROM old, raised RETURNING term, version, lost_commits, is_takeover
+            FROM old, raised RETURNING term, version, lost_commits, is_takeover, is_certain
             """
         let instance = identity.instance
         let parameters: [String?] = [
             state.revision, instance.id, identity.token, identity.place, duration.milliseconds, "\(instance.isStandby)",
+            "\(isLossless)",
         ]
         guard let row = try await self.database.query(sql, parameters, within: self.timeout).first,
             let term = row["term"].flatMap({ UInt64($0) })
@@ -202,6 +206,7 @@ package struct LeaseTable: Sendable {
         return LeaseGrant(
             term: term,
             mayHaveLostCommits: row.flag("lost_commits"),
+            detectsPromotions: row.flag("is_certain"),
             isTakeover: row.flag("is_takeover"),
             schema: row.integer("version")
         )

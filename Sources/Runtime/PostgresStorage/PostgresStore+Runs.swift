@@ -109,10 +109,14 @@ extension PostgresStore {
                 SELECT 2, number, id FROM selfheal_run
                 WHERE outcome IS NOT NULL AND updated_at < $1 AND (updated_at < $2 OR number <= (
                     SELECT number FROM selfheal_run WHERE $3::bigint IS NOT NULL ORDER BY number DESC LIMIT 1 OFFSET $3))
+                    AND id NOT IN (SELECT jsonb_array_elements_text($4::jsonb))
                 ORDER BY number LIMIT 1)
             ORDER BY rank
             """,
-            ["\(rule.endedBefore)", rule.olderThan.map { "\($0)" }, rule.keeping.map { "\(max($0, 0))" }]
+            [
+                "\(rule.endedBefore)", rule.olderThan.map { "\($0)" }, rule.keeping.map { "\(max($0, 0))" },
+                rule.sparedList,
+            ]
         )
         return rows.first.map { ($0.number("number") ?? 0, $0.text("id")) }
     }

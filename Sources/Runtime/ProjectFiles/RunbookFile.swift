@@ -156,6 +156,7 @@ package struct RunbookFile {
             let again = Self.compile(YAMLDocument.parse(self.file), roles: roles, reading: self.readKnownFile)
             compared.diagnostics = again.diagnostics
         }
+        compared = compared.supplied(by: configuration)
         // With several clusters, it is enough that it fits the ones that list it, or else one.
         for cluster in ServedClusters(
             of: plan,

@@ -154,7 +154,7 @@ package enum WatchRules {
         return loaded
     }
 
-    /// Adds a diagnostic for every configured runbook that `serve` would refuse to monitor.
+    /// Adds a diagnostic for every configured runbook that `serve` would refuse to monitor, and for a refused store.
     package static func withRunbooksChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
         guard let configuration = loaded.configuration else {
             return loaded
@@ -166,7 +166,7 @@ package enum WatchRules {
         }
         var owners: [String: String] = [:]
         for (index, path) in (configuration.watchedRunbooks + configuration.manualRunbooks).enumerated() {
-            let file = RunbookFile.load(path.value)
+            let file = RunbookFile.load(path.value).supplied(by: configuration)
             if let name = file.plan?.runbook, let owner = owners.updateValue(path.value, forKey: name) {
                 let problem = "the runbook in \(owner) is also called '\(name)'"
                 loaded.diagnostics.append(.unwatchableRunbook(path, problem, remedy: "rename one of them"))
@@ -184,6 +184,17 @@ package enum WatchRules {
         }
         loaded.diagnostics += self.unknownEscalatedRunbooks(configuration) + self.unknownFixedRunbooks(configuration)
         loaded.diagnostics += self.ineffectiveAutonomy(configuration)
+        if let refusal = StorePlace.refusal(in: configuration), let path = loaded.files.first?.path {
+            loaded.diagnostics.append(
+                Diagnostic(
+                    code: Diagnostic.Code(538),
+                    severity: .error,
+                    message: refusal,
+                    span: .wholeFile(path),
+                    help: StorePlace.remedy
+                )
+            )
+        }
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
             loaded.configuration = nil
@@ -234,7 +245,7 @@ package enum WatchRules {
             self.diagnostics(ofWatching: $0, configuration, incomplete)
         }
         let manual = configuration.manualRunbooks.flatMap { path in
-            let file = RunbookFile.load(path.value)
+            let file = RunbookFile.load(path.value).supplied(by: configuration)
             return file.plan.map { self.valueProblems(of: $0, at: path.value, configuration) }
                 ?? self.firstError(of: file.diagnostics, in: path)
         }
@@ -263,7 +274,7 @@ package enum WatchRules {
         _ configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
     ) -> [Diagnostic] {
-        let file = RunbookFile.load(path.value)
+        let file = RunbookFile.load(path.value).supplied(by: configuration)
         guard let written = file.plan else {
             return self.firstError(of: file.diagnostics, in: path)
         }

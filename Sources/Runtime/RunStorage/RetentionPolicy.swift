@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// The retention policy that selects runs for pruning.
 package struct RetentionPolicy: Hashable, Sendable {
     /// Only runs that ended before this time, in Unix milliseconds, may be pruned.
@@ -13,8 +15,14 @@ package struct RetentionPolicy: Hashable, Sendable {
     ///
     /// If it is `nil`, there is no count limit.
     package var keeping: Int?
+    /// The identifiers of the runs that are kept whatever their age.
+    package var sparing: Set<String>
 
-    package init(endedBefore: Int64, olderThan: Int64? = nil, keeping: Int? = nil) {
+    /// The spared identifiers as a JSON array, for a query.
+    package var sparedList: String { JSON.array(self.sparing.map { .string($0) }).text }
+
+    package init(endedBefore: Int64, olderThan: Int64? = nil, keeping: Int? = nil, sparing: Set<String> = []) {
+        self.sparing = sparing
         self.endedBefore = endedBefore
         self.olderThan = olderThan
         self.keeping = keeping

@@ -24,9 +24,10 @@ extension SQLiteStore {
                 sql: """
                     SELECT number, id FROM run
                     WHERE outcome IS NOT NULL AND updated_at < ?1 AND (updated_at < ?2 OR number <= ?3)
+                        AND id NOT IN (SELECT value FROM json_each(?4))
                     ORDER BY number LIMIT 1
                     """,
-                arguments: [rule.endedBefore, rule.olderThan ?? .min, surplus ?? .min]
+                arguments: [rule.endedBefore, rule.olderThan ?? .min, surplus ?? .min, rule.sparedList]
             ).map { (number: $0[0], id: $0[1]) }
         }
     }

@@ -31,7 +31,8 @@ struct DryRunFindings: Sendable {
         var text: String {
             let isOpen = self.kind == .mayChange || self.kind == .passesForNow
             let place = self.places.isEmpty ? "" : "on \(self.places.abbreviatedList), "
-            return "\(self.step): \(place)\(self.reason)\(isOpen ? ", but the earlier changes may affect it" : "")"
+            let reason = self.reason.maskingCredentials
+            return "\(self.step): \(place)\(reason)\(isOpen ? ", but the earlier changes may affect it" : "")"
         }
     }
 

@@ -124,11 +124,11 @@ extension DryRunReport {
         if let act = entry.action {
             members += [
                 JSONMember("target", act.target.map { .string($0.text) } ?? .null),
-                JSONMember("command", .string(self.withoutRunID(act.setting.file?.summary ?? act.command.text))),
+                JSONMember("command", .string(self.presentable(act.setting.file?.summary ?? act.command.text))),
                 JSONMember("effect", .string(act.effectClass.rawValue)),
                 JSONMember("executed", .bool(entry.fate == .executed)),
                 JSONMember("guard_rails_checked", .bool(entry.fate != .assumed(isChecked: false))),
-                JSONMember("refusal", entry.refusal.map { .string($0) } ?? .null),
+                JSONMember("refusal", entry.refusal.map { .string($0.maskingCredentials) } ?? .null),
             ]
         }
         return .object(members)

@@ -126,7 +126,7 @@ package struct DryRunReport: Sendable {
     ) {
         let notes = notes + (self.hasAssumed && !self.isOffline ? ["assumed"] : [])
         let head = text + (notes.isEmpty ? "" : "  (\(notes.joined(separator: ", ")))")
-        let whole = self.withoutRunID(([head] + details).joined(separator: "\n").printableLines)
+        let whole = self.presentable(([head] + details).joined(separator: "\n").printableLines)
         let shared = zip(conditions, self.shownConditions).prefix { $0 == $1 }.count
         let headings = (shared..<conditions.count).map { Self.indented("\(conditions[$0].text.printable):", by: $0) }
         let lines = headings + [Self.indented(whole, by: conditions.count)]
@@ -140,7 +140,7 @@ package struct DryRunReport: Sendable {
                 conditions: conditions.map(\.text),
                 isAssumed: self.hasAssumed,
                 shown: lines.joined(separator: "\n"),
-                brief: self.withoutRunID(text)
+                brief: self.presentable(text)
             )
         )
     }
@@ -148,6 +148,11 @@ package struct DryRunReport: Sendable {
     /// The real run will have another id.
     package func withoutRunID(_ text: String) -> String {
         self.isOfStartedRun ? text : text.replacing(self.binding.run.text, with: "${{ run.id }}")
+    }
+
+    /// Returns a text of the run as the report shows it.
+    func presentable(_ text: String) -> String {
+        self.withoutRunID(text).maskingCredentials
     }
 
     private static func indented(_ text: String, by depth: Int) -> String {
@@ -506,7 +511,7 @@ package struct DryRunReport: Sendable {
 
     package mutating func finish(as outcome: RunOutcome, reason: String) {
         let notice = self.entries.last { $0.kind == .notification }?.text ?? ""
-        let why = self.withoutRunID(reason.printableLines)
+        let why = self.presentable(reason.printableLines)
         let isShown = why.isEmpty || notice.firstRange(of: why) != nil
         let others = self.otherOutcomes.filter { $0 != outcome }.map(\.rawValue).joined(separator: " or ")
         self.outcome = outcome
@@ -526,6 +531,7 @@ package struct DryRunReport: Sendable {
 
     /// Ends a dry run that cannot continue.
     package mutating func stop(at step: StepKey?, because reason: String) {
-        self.ending = "stopped\(step.map { " at '\(self.name(of: $0))'" } ?? ""): \(reason)".printableLines
+        self.ending =
+            "stopped\(step.map { " at '\(self.name(of: $0))'" } ?? ""): \(reason.maskingCredentials)".printableLines
     }
 }

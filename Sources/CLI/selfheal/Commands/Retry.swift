@@ -137,7 +137,7 @@ struct RetryCommand: AsyncParsableCommand {
     }
 
     private func load(_ path: String, _ configuration: SelfhealConfiguration) throws -> RunbookVersion {
-        let loaded = RunbookFile.load(path)
+        let loaded = RunbookFile.load(path).supplied(by: configuration)
         guard let plan = loaded.plan else {
             Terminal.printDiagnostics(loaded.diagnostics, in: loaded.files)
             throw loaded.failure

@@ -69,7 +69,7 @@ struct PreparedRun {
         _ path: String,
         _ configuration: SelfhealConfiguration
     ) throws -> (file: RunbookFile, plan: Plan) {
-        let loaded = RunbookFile.load(path)
+        let loaded = RunbookFile.load(path).supplied(by: configuration)
         guard let plan = loaded.plan else {
             Terminal.printDiagnostics(loaded.diagnostics, in: loaded.files)
             throw loaded.failure

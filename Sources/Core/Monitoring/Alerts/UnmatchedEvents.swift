@@ -18,8 +18,6 @@ package struct UnmatchedEvents: Sendable {
     private static let eventsShown = 5
     private static let labelsShown = 12
     private static let textShown = 60
-    /// The parts of names whose values are not shown, unless a trigger reads them.
-    private static let secretWords = ["token", "pass", "secret", "key", "auth", "signature", "url"]
 
     private var entries: [String: Entry] = [:]
 
@@ -69,9 +67,9 @@ package struct UnmatchedEvents: Sendable {
     private static func text(of alert: Alert, reading read: Set<String>) -> String {
         let labels = alert.labels.filter { read.contains($0.name) } + alert.labels.filter { !read.contains($0.name) }
         var shown = labels.prefix(Self.labelsShown).map { label -> String in
-            let name = label.name.lowercased()
-            let isSecret = !read.contains(label.name) && Self.secretWords.contains { name.contains($0) }
-            let value = isSecret ? "…" : String(label.value.prefix(Self.textShown))
+            // The path of a URL may be a credential.
+            let mayBeSecret = SecretNames.mayBeSecret(label.name) || label.value.contains("://")
+            let value = mayBeSecret && !read.contains(label.name) ? "…" : String(label.value.prefix(Self.textShown))
             return "\(label.name.prefix(Self.textShown))=\(value)"
         }
         if labels.count > Self.labelsShown {

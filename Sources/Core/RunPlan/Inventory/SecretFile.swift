@@ -3,11 +3,12 @@
 
 /// Converts the bytes of a `${file:PATH}` to its secret, for every reader of such a file.
 package enum SecretFile {
+    /// The lines that the user of a value accepts.
     package enum Extent: Sendable {
-        /// For the configuration and for probes.
-        case firstLine
-        /// Everything but a final line break. For secret parameters, which may be keys of several lines.
-        case wholeFile
+        /// For a password, a token or an address, where a second line is a mistake.
+        case oneLine
+        /// For a value that may be a key or a certificate.
+        case anyLines
     }
 
     package struct Problem: Error {
@@ -18,20 +19,18 @@ package enum SecretFile {
     /// The maximum size of a secret in bytes, with ample room for a key file.
     package static let limit = 64 << 10
 
-    /// Returns the complete secret or throws; it is never truncated or repaired.
+    /// Returns the only line that is not blank, or else the whole file; it is never truncated or repaired.
     package static func text(of bytes: [UInt8], _ extent: Extent) throws(Problem) -> String {
         guard bytes.count <= self.limit else {
             throw Problem(reason: "it is larger than \(self.limit >> 10) KiB")
         }
-        let (lineFeed, carriageReturn) = (UInt8(ascii: "\n"), UInt8(ascii: "\r"))
-        var secret = bytes[...]
-        switch extent {
-        case .firstLine: secret = secret.prefix { $0 != lineFeed && $0 != carriageReturn }
-        case .wholeFile:
-            for byte in [lineFeed, carriageReturn] where secret.last == byte {
-                secret.removeLast()
-            }
+        let lines = bytes.split(whereSeparator: "\r\n".utf8.contains).filter { !$0.allSatisfy(" \t".utf8.contains) }
+        guard extent == .anyLines || lines.count == 1 else {
+            throw Problem(
+                reason: lines.isEmpty ? "it is empty" : "it has \(lines.count) lines, and only one line is allowed here"
+            )
         }
+        let secret = lines.count == 1 ? lines[0] : bytes[...]
         guard let text = String(validating: secret, as: UTF8.self) else {
             throw Problem(reason: "it is not UTF-8")
         }

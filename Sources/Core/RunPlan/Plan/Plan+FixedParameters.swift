@@ -1,10 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 extension PlanParameter {
     /// Returns the reason why a fixed parameter cannot have another value.
     package func refusalToOverride(in runbook: String) -> String {
-        "the parameter '\(self.name)' of '\(runbook)' is fixed at '\(self.defaultValue?.text ?? "")' by "
+        guard !SecretNames.isSecret(self.name) || !ReferenceText.occurs(in: self.defaultValue?.text ?? "") else {
+            return "the configuration supplies the parameter '\(self.name)' of '\(runbook)' as a secret, and another "
+                + "value would be stored as plain text; change it there, or declare it with 'type: secret'"
+        }
+        return "the parameter '\(self.name)' of '\(runbook)' is fixed at '\(self.defaultValue?.text ?? "")' by "
             + "'fixed_parameters' in the configuration, and cannot be overridden"
     }
 }

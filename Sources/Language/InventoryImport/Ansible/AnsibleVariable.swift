@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// A variable of a host or a group.
 struct AnsibleVariable {
     static let vaultHeader = "$ANSIBLE_VAULT"
@@ -17,13 +19,6 @@ struct AnsibleVariable {
         "ansible_ssh_host", "ansible_ssh_port", "ansible_ssh_user", "ansible_ssh_private_key_file", "ansible_sudo_user",
     ]
 
-    /// Parts of names that suggest a secret, erring towards leaving a variable out.
-    private static let secretWords = [
-        "pass", "pw", "secret", "token", "key", "cred", "auth", "vault", "jaas", "cert", "salt", "private", "licen",
-        "dsn", "hook", "cookie", "hash", "psk", "community", "bearer", "session", "seed", "login", "encrypt",
-    ]
-    /// Short words that suggest a secret only as a whole part of a name.
-    private static let secretParts: Set<Substring> = ["pin", "pat", "otp", "sig", "sas", "jwt", "sk"]
     private static let labelLengthLimit = 64
     /// A longer run of letters and digits may be a token.
     private static let labelWordLimit = 19
@@ -67,11 +62,8 @@ struct AnsibleVariable {
 
     /// The reason that the value cannot be used anywhere, or `nil`.
     var problem: String? {
-        let name = self.name.lowercased()
-        let isSecret =
-            Self.secretWords.contains { name.contains($0) }
-            || !Self.secretParts.isDisjoint(with: name.split { !$0.isLetter })
-        if isSecret && name != "ansible_ssh_private_key_file" || self.value?.contains(Self.vaultHeader) == true {
+        let isSecret = SecretNames.mayBeSecret(self.name) && self.name != "ansible_ssh_private_key_file"
+        if isSecret || self.value?.contains(Self.vaultHeader) == true {
             return "it may be a secret, and secrets are never copied"
         }
         guard let value = self.value else {

@@ -132,6 +132,8 @@ struct LintRules {
         found += regions.flatMap { DrainRules.check($0, in: self.plan) }
         found += regions.flatMap { LateApprovalRules.check($0, self) }
         found += EmptiedRoleRules.check(regions, self.after(found))
+        found += SecretNameRules.checkParameters(of: self.syntax)
+        found += SecretNameRules.check(self.syntax, regions + self.undoRegions)
         return found + UndoRules.check(self, lists: self.lists) + RollbackRules.check(self.plan, lists: self.lists)
     }
 
@@ -161,7 +163,7 @@ struct LintRules {
     func diagnosticsAsCalled(main: RegionID) -> [Diagnostic] {
         let all = self.lists.sorted { $0.key.index < $1.key.index }.map(\.value)
         var found = all.flatMap(\.acts).flatMap(self.aboutText(of:)) + ArgumentListRules.check(all)
-        found += self.aboutShells(in: all) + JSONBodyRules.check(all)
+        found += self.aboutShells(in: all) + JSONBodyRules.check(all) + SecretNameRules.check(self.syntax, all)
         let regions = self.regions(main: main)
         found += QuorumRules.check(regions, self) + EvidenceRules(self).check(regions) + RouteRules.check(regions)
         found += HandlerRules(self).check(regions) + regions.flatMap(RepeatedReversalRules.check)

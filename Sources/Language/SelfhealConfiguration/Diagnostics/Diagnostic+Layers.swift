@@ -113,7 +113,7 @@ extension Diagnostic {
             567,
             "the secret in '\(path)' cannot be read: \(reason)",
             at: span,
-            help: "the user that runs selfheal must be able to read the file; its first line is the secret"
+            help: "the user that runs selfheal must be able to read the file, and it must hold only the value"
         )
     }
 

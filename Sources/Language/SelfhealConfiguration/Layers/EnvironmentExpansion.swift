@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
@@ -27,6 +28,8 @@ struct EnvironmentExpansion {
     private let external: ExternalAccess
     /// The section, `vault` or `consul`, that is being expanded.
     private var serverSection: String?
+    /// Whether the values that are being expanded are below one of ``keysOfLongTexts``.
+    private var isInLongText = false
     /// All referenced values in Vault and Consul, whether they are expanded or read when they are needed.
     private(set) var externalKeys: Set<ExternalKey> = []
     /// The scalars for which Vault or Consul provided no value.
@@ -70,6 +73,9 @@ struct EnvironmentExpansion {
         "kubernetes": ["token"], "kafka": ["password", "client_secret"], "endpoints": ["password", "token"],
         "jmx": ["password"], "become": ["password"],
     ]
+
+    /// The keys below which a file may have several lines.
+    private static let keysOfLongTexts: Set<String> = ["settings", "defaults", "fixed_parameters", "body"]
 
     /// The secret arguments of each kind of probe, which monitors keep as references too.
     private static let probeSecrets = Dictionary(
@@ -141,6 +147,9 @@ struct EnvironmentExpansion {
                     // A header may be named "token" too.
                     let isHeaders = pair.key.text == "headers"
                     let secrets = (isMonitor ? Self.probeSecrets : Self.keptReferences)[pair.key.text] ?? []
+                    let wasInLongText = self.isInLongText
+                    self.isInLongText = wasInLongText || Self.keysOfLongTexts.contains(pair.key.text)
+                    defer { self.isInLongText = wasInLongText }
                     let value = self.expand(
                         pair.value,
                         skipping: within(pair.key.text),
@@ -173,7 +182,10 @@ struct EnvironmentExpansion {
             } else if rest.starts(with: Array("${".utf8)) {
                 let end = rest.firstIndex(of: UInt8(ascii: "}")).map { $0 + 1 } ?? bytes.endIndex
                 let place = { scalar.span(ofUTF8Range: dollar..<end) }
-                if let value = self.value(of: rest[..<end], in: scalar.span, at: place) {
+                isWhole = dollar == 0 && end == bytes.endIndex
+                // A part of a line, such as the password of a URL, cannot have several.
+                let isLong = self.isInLongText && (isWhole || bytes.contains(UInt8(ascii: "\n")))
+                if let value = self.value(of: rest[..<end], isLong ? .anyLines : .oneLine, in: scalar.span, at: place) {
                     self.expanded.insert(scalar.span)
                     let start = text.count
                     text += Array(WebURL.inserting(value, after: String(decoding: text, as: UTF8.self)).utf8)
@@ -182,7 +194,6 @@ struct EnvironmentExpansion {
                 } else {
                     self.broken.insert(scalar.span)
                 }
-                isWhole = dollar == 0 && end == bytes.endIndex
                 rest = rest[end...]
             } else {
                 text.append(rest.removeFirst())
@@ -200,12 +211,13 @@ struct EnvironmentExpansion {
 
     private mutating func value(
         of reference: ArraySlice<UInt8>,
+        _ extent: SecretFile.Extent,
         in scalar: SourceSpan,
         at place: () -> SourceSpan
     ) -> String? {
         let name = String(decoding: reference.dropFirst(2).dropLast(), as: UTF8.self)
         if reference.last == UInt8(ascii: "}"), name.hasPrefix("file:"), name.utf8.count > 5 {
-            return self.firstLine(of: String(name.dropFirst(5)), in: scalar, at: place)
+            return self.text(ofFile: String(name.dropFirst(5)), extent, in: scalar, at: place)
         }
         if reference.last == UInt8(ascii: "}"), ExternalKey.isIntended(by: name) {
             return self.externalValue(name, in: scalar, at: place())
@@ -287,8 +299,9 @@ struct EnvironmentExpansion {
         return nil
     }
 
-    private mutating func firstLine(
-        of name: String,
+    private mutating func text(
+        ofFile name: String,
+        _ extent: SecretFile.Extent,
         in scalar: SourceSpan,
         at place: () -> SourceSpan
     ) -> String? {
@@ -301,12 +314,12 @@ struct EnvironmentExpansion {
         case .failure(let unreadable): problem = unreadable.reason
         case .success(let bytes):
             do throws(SecretFile.Problem) {
-                let text = try SecretFile.text(of: bytes, .firstLine)
-                if !text.isEmpty {
+                let text = try SecretFile.text(of: bytes, extent)
+                if !text.allSatisfy(\.isWhitespace) {
                     self.secrets[scalar, default: []].append((text, "${file:\(name)}"))
                     return text
                 }
-                problem = "its first line is empty"
+                problem = "it is empty"
             } catch {
                 problem = error.reason
             }

@@ -269,7 +269,7 @@ extension ConfigurationReader {
         _ reader: inout MappingReader
     ) -> ChannelConfiguration.Webhook? {
         let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, node in
-            self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
+            self.secret(node, name.value, isSecret: SecretNames.isLikelySecret(name.value), reader).map {
                 ChannelConfiguration.Header(name.value, $0.value)
             }
         }
@@ -323,11 +323,6 @@ extension ConfigurationReader {
             return nil
         }
         return address.value
-    }
-
-    private static func carriesSecret(header name: String) -> Bool {
-        let name = name.lowercased()
-        return ["auth", "token", "key", "secret", "cookie"].contains { name.contains($0) }
     }
 
     // MARK: Secrets

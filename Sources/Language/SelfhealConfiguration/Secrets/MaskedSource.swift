@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
@@ -67,7 +68,7 @@ enum MaskedSource {
             }
             for part in line.split(omittingEmptySubsequences: false, whereSeparator: ":=".utf8.contains).dropLast() {
                 let key = String(decoding: part.split(whereSeparator: " ,{".utf8.contains).last ?? [], as: UTF8.self)
-                if SecretNames.mayHoldSecrets(key) || SecretNames.isSecret(key) { starts.append(part.endIndex + 1) }
+                if SecretSpans.isSuspect(key) || SecretNames.isSecret(key) { starts.append(part.endIndex + 1) }
             }
             let found = SecretFinder(written: String(decoding: line, as: UTF8.self)).ranges(key: "", isSecret: false)
             starts += found.map { min(line.startIndex + $0.lowerBound, line.endIndex) }

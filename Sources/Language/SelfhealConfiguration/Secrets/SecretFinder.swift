@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunPlan
+import RunVocabulary
 
 /// Finds the passwords, tokens and keys in one value of the configuration.
 ///
@@ -52,7 +53,7 @@ struct SecretFinder {
         self.substitutions.filter { self.known.contains($0.name) || SecretNames.isLikelySecret($0.name) }.map {
             self.withoutOrigin($0.range)
         }
-        .filter { range in !range.isEmpty && !self.origins.contains { $0.host.overlaps(range) } }
+        .filter { !$0.isEmpty && !self.givesHost($0) }
     }
 
     /// The secret variables inside the string literals of an expression; elsewhere a reference would be a syntax error.
@@ -81,7 +82,7 @@ struct SecretFinder {
         let hasPlainKey = key != "url" && key != "path" && SecretNames.isPlain(key)
         for file in self.substitutions where file.isFile && !hasPlainKey || file.isFromVault {
             let range = self.withoutOrigin(file.range)
-            if !self.origins.contains(where: { $0.host.overlaps(range) }) { ranges.append(range) }
+            if !self.givesHost(range) { ranges.append(range) }
         }
         var merged: [Range<Int>] = []
         for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) where !range.isEmpty {
@@ -92,6 +93,15 @@ struct SecretFinder {
             }
         }
         return merged
+    }
+
+    /// Whether a value is part of an address, unlike a document of several lines that mentions one.
+    private func givesHost(_ range: Range<Int>) -> Bool {
+        !self.hasLines(range) && self.origins.contains { $0.host.overlaps(range) }
+    }
+
+    private func hasLines(_ range: Range<Int>) -> Bool {
+        self.bytes[range].dropLast().contains(UInt8(ascii: "\n"))
     }
 
     /// The user info and the host with its port, of each URL in the text.
@@ -176,7 +186,7 @@ struct SecretFinder {
 
     /// For a range that is a whole URL, only its path and query: the host is not secret.
     private func withoutOrigin(_ range: Range<Int>) -> Range<Int> {
-        guard WebURL(self.text(range)) != nil,
+        guard !self.hasLines(range), WebURL(self.text(range)) != nil,
             let host = self.origins.first(where: { range.contains($0.host.lowerBound) })?.host
         else {
             return range

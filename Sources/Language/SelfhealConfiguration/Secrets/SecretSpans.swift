@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
@@ -21,6 +22,14 @@ struct SecretSpans {
         self.collect(root, at: [], isSuspect: false, after: "")
     }
 
+    /// Whether the values below a key are masked.
+    ///
+    /// It accepts a misspelling such as `pasword`, because that is the line that an error message quotes.
+    static func isSuspect(_ key: String) -> Bool {
+        SecretNames.mayHoldSecrets(key)
+            || DidYouMean.typo(for: key.lowercased(), among: ["password", "passphrase", "secret", "token"]) != nil
+    }
+
     private mutating func collect(_ node: YAMLNode, at path: [String], isSuspect: Bool, after option: String) {
         switch node.kind {
         case .sequence(let nodes):
@@ -32,7 +41,7 @@ struct SecretSpans {
         case .mapping(let pairs):
             for pair in pairs {
                 let name = pair.key.text
-                let key = self.keys[name] ?? (SecretNames.isSecret(name), SecretNames.mayHoldSecrets(name))
+                let key = self.keys[name] ?? (SecretNames.isSecret(name), Self.isSuspect(name))
                 self.keys[name] = key
                 self.collect(pair.value, at: path + [name], isSuspect: isSuspect || key.mayHoldSecrets, after: "")
             }

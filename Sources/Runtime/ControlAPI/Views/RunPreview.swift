@@ -48,6 +48,17 @@ package struct RunPreview: Hashable, Sendable, Codable {
         self.heading = heading
     }
 
+    /// Masks the credentials in all texts that can quote a value, because previews are pasted into change requests.
+    package mutating func maskCredentials() {
+        for index in self.items.indices {
+            self.items[index].details = self.items[index].details.map(\.maskingCredentials)
+            self.items[index].blocks = self.items[index].blocks.map(\.maskingCredentials)
+        }
+        self.heading = self.heading.maskingCredentials
+        self.rollback = self.rollback?.maskingCredentials
+        self.objections = self.objections.map(\.maskingCredentials)
+    }
+
     private enum CodingKeys: String, CodingKey {
         case heading = "heading"
         case items = "items"

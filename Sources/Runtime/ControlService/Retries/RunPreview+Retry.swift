@@ -49,6 +49,7 @@ extension RunPreview {
             "The retry would refuse \($0.folded($0.text))".printable
         }
         self.ending = "Probes, conditions and approvals run again, and the retry asks if they change this plan."
+        self.maskCredentials()
     }
 
     /// Returns the kind of a step for which the retry has no command to send or to skip.

@@ -34,6 +34,7 @@ extension RunPreview {
             (changes.isEmpty ? "No changes" : changes.count.counted("change"))
             + (known == 0 ? "" : " on \(known.counted("host"))") + (isExact ? "" : ", depending on later results")
             + verdict + (report.isOfStartedRun ? "." : ". Nothing was changed.")
+        self.maskCredentials()
     }
 
     private static func heading(of binding: RunBinding, at moment: Instant) -> String {

@@ -176,7 +176,7 @@ struct ServedRunbooks {
     ///
     /// It is not compared with the nodes and approvers again.
     mutating func restore(_ version: FileSnapshot.Runbook) -> Bool {
-        let file = InputReader(replaying: version.inputs).runbook(at: version.path)
+        let file = InputReader(replaying: version.inputs).runbook(at: version.path).supplied(by: self.configuration)
         guard let plan = file.plan, !WatchRules.valueProblems(of: plan, at: version.path, self.configuration).hasErrors,
             WatchRules.obstacle(toWatching: plan, in: version.placements.map(self.cluster)) == nil
         else {
@@ -238,7 +238,7 @@ struct ServedRunbooks {
         TestFiles.beside(path).map(willRead)
         (self.revisions?.directory(ofRunbook: path)).map { willRead(ChangeMark.checkout(containing: $0)) }
         let reader = InputReader(willRead: willRead)
-        let file = reader.runbook(at: path)
+        let file = reader.runbook(at: path).supplied(by: self.configuration)
         guard let written = file.plan else {
             try self.requireNoErrors(file.diagnostics, in: file.files, of: path)
             throw self.rejection(of: path, "it is not a runbook")

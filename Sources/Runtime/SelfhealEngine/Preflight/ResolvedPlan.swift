@@ -45,7 +45,13 @@ package struct ResolvedPlan: Sendable {
         }
         for given in [configuration.defaults, configuration.fixedParameters] where !given.isEmpty {
             settled.changeParameters { runbook, parameters in
-                let found = Self.give(given, configuration.secrets, to: &parameters, of: runbook)
+                let found = Self.give(
+                    given,
+                    configuration.secrets,
+                    to: &parameters,
+                    of: runbook,
+                    isCalled: runbook != plan.runbook
+                )
                 diagnostics += found.filter { !diagnostics.contains($0) }
             }
         }
@@ -73,7 +79,8 @@ package struct ResolvedPlan: Sendable {
         _ defaults: [GivenDefault],
         _ secrets: ConfiguredSecrets,
         to parameters: inout [PlanParameter],
-        of runbook: String
+        of runbook: String,
+        isCalled: Bool
     ) -> [Diagnostic] {
         let own = defaults.filter { $0.runbook.value == runbook }
         guard !own.isEmpty else {
@@ -89,7 +96,9 @@ package struct ResolvedPlan: Sendable {
                 return .badDefault(given, parameters[index].kind)
             }
             parameters[index].defaultValue = value
-            parameters[index].isFixed = given.isFixed ? true : nil
+            // A value from the caller of the run would be stored as plain text.
+            let isSecret = !isCalled && SecretNames.isSecret(given.name.value) && ReferenceText.occurs(in: text)
+            parameters[index].isFixed = given.isFixed || isSecret ? true : nil
             return nil
         }
     }

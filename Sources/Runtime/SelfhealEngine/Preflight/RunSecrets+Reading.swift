@@ -16,7 +16,7 @@ extension RunSecrets {
     init(of binding: RunBinding, parameters: [String: Secret<String>], configured: ConfiguredSecrets) {
         // The probe or request that needs an unreadable secret reports it.
         let read = configured.sources.union(binding.plan.probeSecrets).compactMap {
-            try? SecretReading.read($0, evenIfExposed: true)
+            try? SecretReading.read($0, evenIfExposed: true, extent: .anyLines)
         }
         self.init(
             parameters,
@@ -38,7 +38,7 @@ extension RunSecrets {
                 values[name] =
                     switch reference {
                     case .environment(let variable): try SecretReading.read(.variable(variable))
-                    case .file(let path): try SecretReading.read(.file(path), evenIfExposed: true, extent: .wholeFile)
+                    case .file(let path): try SecretReading.read(.file(path), evenIfExposed: true, extent: .anyLines)
                     case .external(let key): try await SecretReading.fetch(.external(key), retrying: true)
                     }
             } catch {

@@ -16,6 +16,9 @@ import WatchSettings
 /// The parts of an engine that exist only with a shared store.
 extension Engine {
     static let promotionLoss = "PostgreSQL was promoted without synchronous replication, and may have lost commits"
+    private static let undetectedLoss =
+        "PostgreSQL was restarted or promoted, and may have lost commits (if its promotions never lose any, set "
+        + "'store: { lossless_promotions: true }' and restart the daemons)"
     /// The number of runs of one alert that get an id derived from it.
     private static let derivedRunLimit = 100
 
@@ -51,8 +54,9 @@ extension Engine {
         }
         var entries: [(event: String, message: String)] = []
         if lease.grant.mayHaveLostCommits {
-            try await self.recordHistoryLoss(reason: Self.promotionLoss)
-            entries.append(("history_loss", "all automation is frozen: \(Self.promotionLoss)"))
+            let reason = lease.grant.detectsPromotions ? Self.promotionLoss : Self.undetectedLoss
+            try await self.recordHistoryLoss(reason: reason)
+            entries.append(("history_loss", "all automation is frozen: \(reason)"))
         }
         if lease.grant.isTakeover {
             entries.append(("takeover", try await self.freezeAfterTakeover(by: lease.view.own)))

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
+import ProblemTracking
 import RunCore
 package import RunPlan
 package import RunStorage
@@ -222,9 +223,23 @@ extension Engine {
             RetentionPolicy(
                 endedBefore: now - Retention.least.count,
                 olderThan: retention.age.map { now - $0.count },
-                keeping: retention.runs
+                keeping: retention.runs,
+                sparing: try await self.runsStillNeeded()
             )
         )
+    }
+
+    /// Returns the runs of the open problems and of the holds, which an operator still has to read, retry or undo.
+    private func runsStillNeeded() async throws -> Set<String> {
+        var runs: [RunID] = []
+        for scope in Set([.main] + self.configuration.monitorScopes) {
+            runs +=
+                try await self.problems(in: scope)?.problems.flatMap { $0.work.runs + $0.endedRuns.map(\.run) } ?? []
+        }
+        for key in [StateKeys.holds, StateKeys.drains] {
+            runs += try await self.store.value(for: key)?.compactMap(\.run) ?? []
+        }
+        return Set(runs.map(\.text))
     }
 
     /// Prunes the answered alerts that are older than `age`.

@@ -45,7 +45,9 @@ extension StoreAccess {
         do throws(StoreError) {
             let database = try PostgresDatabase(url: url)
             found.database = database.name
-            found.walRefusal = try? await PostgresTimeline.refusal(by: database)
+            if !configuration.hasLosslessPromotions {
+                found.walRefusal = try? await PostgresTimeline.refusal(by: database)
+            }
             let store = try await PostgresStore.open(database, term: nil)
             found.status.state = .there(
                 schema: store.schema,

@@ -30,6 +30,7 @@ package enum StoreAccess {
             guard purpose == .writing else {
                 return try self.openSQLite(configuration, for: .reading)
             }
+            try StorePlace.requireLasting(configuration)
             try await upgrade?.perform(inDirectoryOf: configuration)
             let store = try self.openSQLite(configuration, for: .writing)
             try await StateMigration.perform(in: store, of: configuration)
@@ -122,6 +123,7 @@ package enum StoreAccess {
     ///
     /// A SQLite store in it is refused, because its unfinished runs and its freeze would silently be left behind.
     package static func lockDirectory(_ configuration: SelfhealConfiguration) throws(StoreError) -> EngineLock {
+        try StorePlace.requireLasting(configuration)
         let lock = try EngineLock(directory: configuration.storeDirectory)
         if let problem = self.unmigratedStore(configuration) {
             throw problem
@@ -159,6 +161,9 @@ package enum StoreAccess {
     {
         guard configuration.storePostgres == nil else {
             throw StoreError(.cannotOpen, "this command does not support 'store.postgres'")
+        }
+        if purpose == .writing {
+            try StorePlace.requireLasting(configuration)
         }
         if purpose == .writing, let found = try StoreFile.olderSchema(in: configuration.storeDirectory) {
             throw .unmigrated(

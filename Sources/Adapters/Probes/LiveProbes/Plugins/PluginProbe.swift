@@ -42,7 +42,7 @@ struct PluginProbe {
         do {
             secret = try self.call["secret"].flatMap(SecretSource.init(reference:)).map {
                 (source) throws(SecretReading.Problem) in
-                try SecretReading.read(source)
+                try SecretReading.read(source, extent: .anyLines)
             }
         } catch {
             throw Unusable(reason: "has no secret: \(error.message)", kind: .unconfigured)
