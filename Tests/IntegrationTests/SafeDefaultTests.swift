@@ -1,0 +1,65 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import ServerFixtures
+import Testing
+
+extension IntegrationTests {
+    /// Tests that secrets and the store are safe without being asked for.
+    @Suite struct SafeDefaultTests {
+        @Test func `a parameter with a secret's name runs only with the configuration's value`() async throws {
+            let project = try Project(["selfheal.yaml": "cluster: {}"])
+            let runbook = """
+                runbook: job
+                parameters: { api_token: { type: string } }
+                steps:
+                  - file: { local: true, path: \(project.directory)/sent, content: "${{ parameters.api_token }}" }
+                """
+            _ = try Selfheal.write(runbook, "job.yaml", in: project.directory)
+            let plain = try await project.run("run", "job.yaml", "--param", "api_token=given")
+            #expect(plain.status != 0 && plain.complaint.contains("RB0454"), "\(plain)")
+
+            let configuration = "cluster: {}\ndefaults: { job: { api_token: supplied } }"
+            _ = try Selfheal.write(configuration, "selfheal.yaml", in: project.directory)
+            #expect(try await project.run("run", "job.yaml", "--param", "api_token=given").status != 0)
+            #expect(!FileManager.default.fileExists(atPath: "\(project.directory)/sent"))
+            #expect(try await project.run("run", "job.yaml").status == 0)
+            #expect(try String(contentsOfFile: "\(project.directory)/sent", encoding: .utf8) == "supplied")
+        }
+
+        @Test func `a preview masks the credentials in a diff and in a command`() async throws {
+            let project = try Project(["selfheal.yaml": "cluster: {}", "app.conf": "password = hidden-1\nport = 1\n"])
+            let runbook = """
+                runbook: job
+                steps:
+                  - file: { local: true, path: \(project.directory)/app.conf, content: "password = hidden-2\\nport = 2\\n" }
+                  - run: { local: true, command: [echo, "https://ada:hidden-3@db/", token=hidden-4], effect: changes }
+                """
+            _ = try Selfheal.write(runbook, "job.yaml", in: project.directory)
+            for format in ["text", "markdown", "json"] {
+                let preview = try await project.run("run", "job.yaml", "--dry-run", "--format", format)
+                #expect(preview.output.contains("-password = ***") && !"\(preview)".contains("hidden-"), "\(preview)")
+            }
+        }
+
+        @Test func `a store in a checkout of git-sync is refused, unless its loss is declared`() async throws {
+            let project = try Project([:])
+            let checkout = "\(project.directory)/.worktrees/\(String(repeating: "a", count: 40))"
+            _ = try Selfheal.write("gitdir: ../../.git/worktrees/a", ".git", in: checkout)
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(project.directory)/link",
+                withDestinationPath: checkout
+            )
+            for (store, isRefused) in [("", true), ("store: { ephemeral: true }", false)] {
+                let path = try Selfheal.write("cluster: {}\n\(store)", "selfheal.yaml", in: "\(project.directory)/link")
+                for words in [["config", "check"], ["freeze", "--because", "a test"]] {
+                    let outcome = try await Selfheal.run(words + ["--config", path])
+                    #expect((outcome.status != 0) == isRefused, "\(outcome)")
+                    #expect(outcome.complaint.contains("ephemeral") == isRefused, "\(outcome)")
+                }
+                #expect(FileManager.default.fileExists(atPath: "\(checkout)/.selfheal") != isRefused)
+            }
+        }
+    }
+}
