@@ -3,6 +3,7 @@
 
 import Foundation
 import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {

@@ -17,7 +17,7 @@ import Testing
         ("", ", outputs: { password: { type: string }, id: { type: string, from: auth.token } }", [455, 455]),
         ("", ", outputs: { token_count: { type: string } }", []),
     ])
-    func `a plain text must not have a secret's name`(head: String, outputs: String, codes: [Int]) {
+    func `a plain text must not have a secret's name`(head: String, outputs: String, codes: [UInt16]) {
         let text = "runbook: job\n\(head)\nsteps:\n  - { id: issue, \(Self.read)\(outputs) }\n"
         let errors = CheckedRunbook(path: "job.yaml", text: text).diagnostics.filter { $0.severity == .error }
         #expect(errors.map(\.code.number) == codes)

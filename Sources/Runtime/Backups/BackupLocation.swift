@@ -3,7 +3,7 @@
 
 import CLinux
 import Glibc
-package import RunVocabulary
+import RunVocabulary
 package import SelfhealConfiguration
 
 /// A directory, or a prefix in an S3 bucket, that holds backups.
