@@ -52,7 +52,8 @@ steps:
     steps:
       - id: look_at_primary
         title: Connect to the primary
-        probe: { targets: old_primary, expect_targets: 1, redis: &login { user: default, password: "${REDIS_PASSWORD}" } }
+        # This runbook is for servers without TLS, whose replicas send the same password unencrypted.
+        probe: { targets: old_primary, expect_targets: 1, redis: &login { user: default, password: "${REDIS_PASSWORD}", tls: never } }
       - title: Does the primary accept connections?
         if: steps.look_at_primary.results.exists(r, r.answered)
         then: &still_running

@@ -24,7 +24,7 @@ extension IntegrationTests {
         private func configure(watch: String = "", _ rest: String = "") throws -> String {
             let text = """
                 cluster: { kafka_brokers: [{ name: kafka1, host: 127.0.0.1, port: \(self.ports.broker) }] }
-                system: { metrics: { port: \(self.ports.daemon) } }
+                http: { listen: "0.0.0.0:\(self.ports.daemon)", allow_plain_http: true, allow_anonymous: metrics }
                 watch: { runbooks: [heal.yaml], panic_threshold: 100, \(watch) }
                 monitoring:
                   interval: 1s

@@ -68,7 +68,7 @@ import Testing
         }
         try host.configure(
             """
-            http: { listen: "127.0.0.1:\(ports[3].port)", url: "https://selfheal.example.org" }
+            http: { listen: "127.0.0.1:\(ports[3].port)", url: "https://selfheal.example.org", metrics: { enabled: false } }
             monitoring: { interval: 1s, down_after: 1, up_after: 1 }
             watch: { runbooks: [heal.yaml], channels: [pager, chat], report_after: 2s }
             """

@@ -155,6 +155,34 @@ import Testing
         }
     }
 
+    @Test func `a listener without protection serves only its health until it has some`() async throws {
+        let (pager, port) = (try VendorMock.pagerDuty(), try ClosedPort())
+        defer { pager.stop() }
+        func listener(_ keys: String) -> String {
+            "http: { listen: '0.0.0.0:\(port.port)', \(keys) }\n\(Self.watch)\ncluster: {}"
+        }
+        func statuses() async throws -> [Int] {
+            var found: [Int] = []
+            for path in ["/health", "/api/v1/openapi.json", "/metrics"] {
+                found.append(try await RawClient.get(port: Int(port.port), path).status)
+            }
+            return found
+        }
+        let project = try Self.project(pager, listener(""))
+        let daemon = try Running(project.arguments(["serve"]))
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("listening on")
+        let token = "a-token-for-the-scraper"
+        try await Self.expectPage(["selfheal.yaml, line 4", "allow_plain_http: true", "metrics: { token"], on: pager) {
+            #expect(try await statuses() == [200, 503, 503])
+            let text = Self.configuration(pager, listener("allow_plain_http: true, metrics: { token: \(token) }"))
+            _ = try Selfheal.write(text, "selfheal.yaml", in: project.directory)
+        }
+        #expect(try await statuses() == [200, 200, 401])
+        let request = "GET /metrics HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer \(token)\r\nConnection: close\r\n\r\n"
+        #expect(try await RawClient.exchange(port: Int(port.port), request).contains("selfheal_leader"))
+    }
+
     @Test func `the listener opens when its port is free`() async throws {
         let (pager, taken) = (try VendorMock.pagerDuty(), try ScriptedServer { _, _ in })
         defer { pager.stop() }

@@ -15,13 +15,16 @@ import WatchSettings
     static let environment = [
         "STATE_FOLDER": "/var/lib/selfheal", "SMTP_PASSWORD": "not shown",
         "SLACK_URL": "https://chat.example.com/not-shown", "ALERT_TOKEN": "4f1e7c0a55b9e2d3",
-        "SHORT_TOKEN": "secret",
+        "SHORT_TOKEN": "secret", "METRICS_TOKEN": "9d2c6b1e70f3a845", "STORE_PASSWORD": "not-shown",
     ]
 
     // Each of this module's diagnostic pages has an example that causes its diagnostic, and a fix that causes none.
     @Test(
         arguments: Array(
-            [UInt16(500)...529, 532...537, 540...543, 570...574, 577...581, 583...584, 589...589, 593...594].joined()
+            [
+                UInt16(500)...529, 532...537, 540...543, 548...549, 554...554, 570...574, 577...581, 583...584,
+                589...589, 593...594,
+            ].joined()
         )
     )
     func `a page's example gives its diagnostic, and its fix gives none`(

@@ -73,7 +73,8 @@ private struct Example {
                 recovery: { actions: [restart_pod, scale_statefulset] }
                 logging: { level: INFO }
                 system: { metrics: { enabled: true, port: 8080, format: prometheus } }
-                """
+                """,
+            needs: ["http.listen=0.0.0.0:8080", "http.allow_plain_http=true", "http.allow_anonymous=metrics"]
         ),
         Example(
             name: "smallest development",
@@ -211,7 +212,7 @@ private struct Example {
     private static let results: [String: (isUsed: Bool, codes: [UInt16])] = [
         "local development": (true, []),
         "installed template": (true, []),
-        "inside a ConfigMap": (true, [570]),
+        "inside a ConfigMap": (false, [542, 548, 570]),
         "smallest development": (false, [103]),
         "staging": (true, []),
         "production without its name": (false, [584]),
@@ -335,7 +336,9 @@ private struct Example {
         #expect(watch.timeout == Milliseconds(3_100))
         #expect(try Self.used("local development").logging.file == "/etc/selfheal/logs/here.log")
         #expect(try Self.used("installed template").logging.limitBytes == 100 << 20)
-        #expect(try Self.used("inside a ConfigMap").http == HTTPSettings(address: "0.0.0.0", port: 8_080))
+        let example = try #require(Self.examples.first { $0.name == "inside a ConfigMap" })
+        let listener = Self.load(example, isCompleted: false).result.partial?.http
+        #expect(listener?.address == "0.0.0.0" && listener?.port == 8_080)
         #expect(try Self.used("staging").inventory.kafka?.encryption != nil)
     }
 

@@ -143,7 +143,10 @@ import WatchSettings
         ("http: { listen: '127.0.0.1:80', url: ❶'https://a.example/b;c'❶ }", 104),
         ("http: { listen: '127.0.0.1:80', url: ❶'https://a.example/b/../c'❶ }", 104),
         ("http: { listen: '127.0.0.1:80', webhooks: { a: ❶{}❶ } }", 541),
-        ("http: { listen: ❶'0.0.0.0:80'❶, alertmanager: { open: true } }", 542),
+        (
+            "http: { listen: '0.0.0.0:80', allow_plain_http: true, allow_anonymous: metrics, alertmanager: { ❶open❶: true } }",
+            542
+        ),
     ])
     func `an error is reported at its position`(text: String, code: UInt16) {
         let loaded = Loaded.withCluster(Self.people + Self.channels + text)

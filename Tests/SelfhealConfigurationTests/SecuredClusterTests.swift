@@ -31,10 +31,13 @@ struct SecuredClusterTests {
         )
     }
 
-    @Test func `a token program is found beside the file, and a token without TLS is a warning`() {
-        let loaded = Self.load(sasl: "mechanism: OAUTHBEARER, token_command: [bin/token, a/b]", tls: false)
+    @Test func `a token program is found beside the file`() {
+        let loaded = Self.load(
+            sasl: "mechanism: OAUTHBEARER, token_command: [bin/token, a/b], allow_unencrypted: true",
+            tls: false
+        )
         #expect(
-            loaded.inventory?.kafka?.login?.token == .program(words: ["/etc/bin/token", "a/b"]) && loaded.codes == [581]
+            loaded.inventory?.kafka?.login?.token == .program(words: ["/etc/bin/token", "a/b"]) && loaded.codes == []
         )
     }
 

@@ -46,6 +46,14 @@ class ChartTests(Case):
         configuration = documents(objects["ConfigMap heal-selfheal"]["data"]["selfheal.yaml"])[0]
         self.assertEqual(configuration["kubernetes"], {"in_cluster": True})
 
+    def test_the_chart_writes_only_the_exceptions_that_are_needed(self) -> None:
+        def exceptions(*settings: str) -> dict[str, Any]:
+            http = documents(self.render(*settings)["ConfigMap heal-selfheal"]["data"]["selfheal.yaml"])[0]["http"]
+            return {key: value for key, value in http.items() if key.startswith("allow_")}
+
+        self.assertEqual(exceptions(), {"allow_plain_http": True, "allow_anonymous": ["metrics"]})
+        self.assertEqual(exceptions("config.http.tls.key=a", "config.http.metrics.enabled=false"), {})
+
     def test_roles_grant_only_what_healing_needs(self) -> None:
         pods = {"pods": ["get", "list"], "pods/eviction": ["create"], "statefulsets": ["get"]}
         pods |= {"strimzipodsets": ["get"]}
@@ -59,6 +67,7 @@ class ChartTests(Case):
 
     def test_the_optional_objects_select_the_daemon_and_not_the_operator(self) -> None:
         options = ["operator.enabled=true", "serviceMonitor.enabled=true", "ha.enabled=true", "ha.secret=store"]
+        options += ["config.http.metrics.token=$\\{TOKEN\\}", "serviceMonitor.authorization.credentials.name=scraper"]
         objects = self.render(*options, "istio.enabled=true", "istio.gateways={edge}", "istio.hosts={heal.example.com}")
 
         def selected(selector: dict[str, str], kinds: tuple[str, ...]) -> list[str]:
@@ -73,6 +82,7 @@ class ChartTests(Case):
         self.assertEqual(selected(service["selector"], ("Deployment", "StatefulSet")), ["StatefulSet heal-selfheal"])
         self.assertEqual(selected(monitor["selector"]["matchLabels"], ("Service",)), ["Service heal-selfheal"])
         self.assertEqual(monitor["endpoints"][0]["port"], service["ports"][0]["name"])
+        self.assertEqual(monitor["endpoints"][0]["authorization"], {"credentials": {"name": "scraper"}})
         self.assertEqual(objects["VirtualService heal-selfheal"]["spec"]["gateways"], ["mesh", "edge"])
 
     def test_invalid_values_are_refused_by_name(self) -> None:
@@ -83,7 +93,11 @@ class ChartTests(Case):
             "rbac.namespace=kafka": "'namespace' not allowed",
             "userId=0": "userId",
             "runbooks.selfheal\\.yaml=x": "rename it",
-            "istio.enabled=true,istio.gateways={edge}": "istio.hosts",
+            "istio.enabled=true,istio.gateways={edge},config.http.metrics.enabled=false": "istio.hosts",
+            "service.type=LoadBalancer": "set config.http.tls",
+            "service.type=NodePort,config.http.allow_plain_http=true": "set config.http.metrics.token",
+            "config.http.url=https://heal.example.com": "set config.http.metrics.token",
+            "istio.enabled=true,istio.gateways={edge},istio.hosts={heal.example.com}": "set config.http.metrics.token",
         }.items():
             self.assertIn(message, self.helm(setting, status=1))
 

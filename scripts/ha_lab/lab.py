@@ -133,7 +133,13 @@ class Lab:
             "store": {"folder": "store"},
             "ssh": {"user": getpass.getuser(), "port": SSH_PORT, "identity_file": f"{self.directory}/user_key"},
             "people": [{"name": name, "roles": ["sre"]} for name in APPROVERS],
-            "http": {"listen": f"0.0.0.0:{HTTP_PORT}", "alertmanager": {"token": f"${{file:{self._token_file}}}"}},
+            "http": {
+                "listen": f"0.0.0.0:{HTTP_PORT}",
+                "alertmanager": {"token": f"${{file:{self._token_file}}}"},
+                # The lab's machines reach only each other.
+                "allow_plain_http": True,
+                "allow_anonymous": ["metrics"],
+            },
             "security": {
                 "audit": {"key_directory": f"{self.directory}/keys"},
                 "rbac": {"permissions": {"sre": ["*:*"]}},

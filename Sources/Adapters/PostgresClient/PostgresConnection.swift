@@ -12,6 +12,8 @@ package import RunVocabulary
 package final class PostgresConnection: Sendable {
     package struct Options: Sendable {
         var settings: [(keyword: String, value: String)]
+        /// Whether the server must be verified because of a password, although the URL has no `sslmode`.
+        package internal(set) var isVerifiedByDefault = false
 
         /// Without a password, libpq looks in `PGPASSWORD` and `~/.pgpass`.
         package init(

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CLibpq
+import Glibc
 package import RunVocabulary
 
 /// A libpq connection URL, split by host.
@@ -21,7 +22,7 @@ package struct PostgresURL: Sendable {
     package init(_ url: Secret<String>) throws(PostgresError) {
         // libpq's own message quotes the URL, and with it the password.
         let malformed = PostgresError(
-            "the URL must look like postgres://USER:PASSWORD@HOST:PORT/DATABASE?sslmode=require, with only libpq's "
+            "the URL must look like postgres://USER:PASSWORD@HOST:PORT/DATABASE?sslmode=verify-full, with only libpq's "
                 + "options; percent-encode special characters in the password, such as %40 for @"
         )
         guard var settings = Self.parse(url.reveal()) else {
@@ -47,15 +48,42 @@ package struct PostgresURL: Sendable {
         self.hosts = (0..<count).map { index in
             let own = ["host": names, "hostaddr": addresses, "port": ports]
                 .mapValues { $0[min(index, $0.count - 1)] }.filter { !$0.value.isEmpty }
-            let all = common.merging(own) { $1 }.map { (keyword: $0.key, value: $0.value) }
+            var given = common.merging(own) { $1 }
+            let needsVerifying = given["sslmode"] == nil && Self.sendsPasswordAway(given, hasOwn: password != nil)
+            given["sslmode"] = needsVerifying ? "verify-full" : given["sslmode"]
+            let all = given.map { (keyword: $0.key, value: $0.value) }
             let name = (own["host"] ?? own["hostaddr"] ?? "") + (own["port"].map { ":\($0)" } ?? "")
-            return (name, PostgresConnection.Options(settings: all, password: password))
+            var options = PostgresConnection.Options(settings: all, password: password)
+            options.isVerifiedByDefault = needsVerifying
+            return (name, options)
         }
         self.name = "postgres://\(self.hosts.map(\.name).joined(separator: ","))/\(database)"
     }
 
+    /// Whether a password could go to another machine, including one that libpq finds in the environment or in a file.
+    private static func sendsPasswordAway(_ given: [String: String], hasOwn: Bool) -> Bool {
+        let settings = (unsafe Self.settings(PQconndefaults()) ?? [:]).merging(given) { $1 }
+        let home = unsafe (getenv("HOME") ?? getpwuid(geteuid())?.pointee.pw_dir).map { unsafe String(cString: $0) }
+        let file = settings["passfile"] ?? "\(home ?? "")/.pgpass"
+        // A service file can supply both the host and the password.
+        let usesService = given["service"] != nil
+        let hasFile = unsafe access(file, F_OK) == 0
+        guard hasOwn || usesService || hasFile || settings["password"] != nil else {
+            return false
+        }
+        guard let hosts = settings["hostaddr"] ?? settings["host"] else {
+            return usesService
+        }
+        return hosts.split(separator: ",").contains { !$0.isLoopbackHost && !$0.hasPrefix("/") }
+    }
+
     private static func parse(_ url: String) -> [String: String]? {
-        guard !url.utf8.contains(0), let options = unsafe PQconninfoParse(url, nil) else {
+        url.utf8.contains(0) ? nil : unsafe Self.settings(PQconninfoParse(url, nil))
+    }
+
+    /// Reads and frees libpq's list of options.
+    private static func settings(_ options: UnsafeMutablePointer<PQconninfoOption>?) -> [String: String]? {
+        guard let options = unsafe options else {
             return nil
         }
         defer { unsafe PQconninfoFree(options) }

@@ -17,8 +17,23 @@ package struct HTTPSettings: Hashable, Settings {
         case forge(Forge, Secret<String>)
         /// No authentication.
         ///
-        /// It must be requested explicitly, and is allowed only on loopback.
+        /// It must be requested explicitly, and needs `allow_anonymous` if other machines can reach the listener.
         case open
+        /// No sender is admitted, because ``open`` was refused.
+        case refused
+    }
+
+    /// The access to `/metrics`.
+    package enum Metrics: Hashable, Sendable {
+        case open
+        case token(Secret<String>)
+        case off
+    }
+
+    /// A word of `allow_anonymous`.
+    enum AnonymousRoute: String, CaseIterable {
+        case metrics
+        case alerts
     }
 
     package enum Forge: String, Hashable, Sendable, CaseIterable {
@@ -59,6 +74,11 @@ package struct HTTPSettings: Hashable, Settings {
     /// The address at which users reach the server, without a final slash.
     package var publicURL: String?
     package var tls: TLS?
+    package var metrics = Metrics.open
+    /// Whether only `/health` and `/ready` are served, because plain HTTP was refused.
+    package var servesOnlyHealth = false
+    var allowsPlainHTTP = false
+    var anonymousRoutes: Set<AnonymousRoute> = []
 
     /// The public address, or else one for this machine.
     package var baseURL: String {
@@ -88,13 +108,37 @@ extension KeyTable {
                 .text,
                 "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it. It may have a path, which a proxy must remove."
             ),
-            Key("tls", .table(.listenerTLS), "The certificate for HTTPS. Without it, the listener serves plain HTTP."),
+            Key("tls", .table(.listenerTLS), "The certificate for HTTPS, which an address other than loopback needs."),
+            Key(
+                "allow_plain_http",
+                .bool,
+                default: false,
+                "Accepts that tokens and cookies cross the network unencrypted, without 'tls' or with an http:// 'url'."
+            ),
+            Key(
+                "metrics",
+                .table(.httpMetrics),
+                "The authentication for /metrics. It is required unless both 'listen' and 'url' are on loopback."
+            ),
+            Key(
+                "allow_anonymous",
+                .oneOrMore(.word(HTTPSettings.AnonymousRoute.allCases.map(\.rawValue))),
+                "Accepts that other machines read the metrics without a token, or send alerts and webhooks that have 'open: true'."
+            ),
             Key(
                 "alertmanager",
                 .table(.httpKey),
                 "The authentication for /alertmanager. Without it, no alerts are accepted."
             ),
             Key("webhooks", .map(.table(.httpKey)), "The authentication for each /webhooks/NAME."),
+        ]
+    )
+
+    private static let httpMetrics = KeyTable(
+        "http_metrics",
+        [
+            Key("enabled", .bool, default: true, "Whether /metrics is served."),
+            Key("token", .text, "The scraper's bearer token, or its password for Basic authentication."),
         ]
     )
 
@@ -120,7 +164,7 @@ extension KeyTable {
                 "open",
                 .bool,
                 default: false,
-                "Accepts requests without authentication. Use it only with a loopback address."
+                "Accepts requests without authentication. Beyond loopback or behind a proxy, it needs 'allow_anonymous'."
             ),
         ],
         rules: [.exactlyOne(of: ["token", "signing_key", "open"])]

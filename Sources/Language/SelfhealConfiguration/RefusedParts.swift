@@ -5,11 +5,13 @@ package import RunbookSource
 import RunbookYAML
 
 /// A part of the daemon that can be off while the rest goes on.
-package enum DaemonPart: Sendable {
+package enum DaemonPart: Hashable, Sendable {
     /// A directory under `watch` that cannot be listed.
     case runbooks
     case listener
     case backup
+    /// A setting that would expose credentials or data, with a sentence about what the reader has turned off for it.
+    case unprotected(consequence: String)
 
     /// Returns the part that a section of the configuration serves alone.
     fileprivate init?(section path: [String]) {
@@ -24,8 +26,13 @@ package enum DaemonPart: Sendable {
 extension LoadedConfiguration {
     /// Returns the part that an error concerns, or `nil` if the daemon cannot work with the error.
     package func part(refusedBy error: Diagnostic) -> DaemonPart? {
-        if error.code == Diagnostic.Code(582) {
-            return .runbooks
+        switch error.code.number {
+        case 582: return .runbooks
+        case 542: return .unprotected(consequence: "A route without authentication is off")
+        case 548: return .unprotected(consequence: "The HTTP listener serves only /health and /ready")
+        case 554: return .unprotected(consequence: "Links use https://")
+        case 581: return .unprotected(consequence: "The probes that need a login report unknown")
+        default: break
         }
         // Through an anchor, one value can be in several sections.
         let parts = Set(self.tree?.parts(at: error.span, under: []) ?? [])

@@ -43,10 +43,14 @@ final class PrimaryFinder: Sendable {
                 }
             }
         }
+        let help =
+            hosts.contains { $0.options.isVerifiedByDefault }
+            ? "; the password is sent only to a verified server, so the URL needs 'sslrootcert=FILE', or 'sslmode=prefer' to accept the risk"
+            : ""
         throw StoreError(
             code,
             "cannot connect to the store \(self.url.name): \(problems.joined(separator: "; ")); "
-                + "check the server and 'store.postgres'"
+                + "check the server and 'store.postgres'\(help)"
         )
     }
 }

@@ -20,5 +20,10 @@ watch:
   runbooks: [start_broker.yaml]
   channels: [oncall]
 
-http: { listen: "0.0.0.0:9480", url: "http://127.0.0.1:9480" }
+http:
+  listen: "0.0.0.0:9480"
+  url: "http://127.0.0.1:9480"
+  # Only this project's containers can reach the port, and compose.yaml publishes it on the host's loopback alone.
+  allow_plain_http: true
+  allow_anonymous: [metrics]
 store: { folder: /var/lib/selfheal }

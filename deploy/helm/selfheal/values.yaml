@@ -14,6 +14,9 @@ userId: 65532
 
 # The contents of selfheal.yaml. The chart sets 'store.folder' and 'http.listen', and with 'ha.enabled' also
 # 'store.postgres', 'security.audit.key_directory' and 'high_availability.cluster'.
+# The chart has no certificate or token to give. So while only pods can reach the Service, it writes two exceptions:
+# 'http.allow_plain_http' unless you set 'http.tls', and 'http.allow_anonymous: [metrics]' unless you set 'http.metrics'.
+# Another 'service.type' gets neither, and 'http.url' or an Istio gateway does not get the second.
 # Without 'cluster' or 'clusters', the daemon monitors nothing.
 config:
   kubernetes: { in_cluster: true }
@@ -71,6 +74,8 @@ serviceMonitor:
   labels: {}
   # How Prometheus verifies the certificate of 'config.http.tls'.
   tlsConfig: {}
+  # The token of 'config.http.metrics', as { credentials: { name: SECRET, key: KEY } }.
+  authorization: {}
 
 # Needs Istio, with sidecar injection in the release's namespace.
 istio:

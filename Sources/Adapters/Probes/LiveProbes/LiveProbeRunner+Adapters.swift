@@ -39,11 +39,25 @@ extension LiveProbeRunner {
         case .kafkaGroup: await self.askKafkaGroup(call, of: node, in: inventory, timeout)
         case .kafkaTopic: await self.askKafkaTopic(call, of: node, in: inventory, timeout)
         case .service: await self.askService(call, of: node, in: inventory, timeout)
-        case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)
+        case .redis:
+            await self.probe(call, on: node, timeout) {
+                await RedisProbe.probe($0, tls: self.encryption(for: $0, in: inventory))
+            }
         case .postgres: await self.probe(call, on: node, timeout, with: PostgresProbe.probe)
         case .plugin, .nagios: await PluginProbe(call: call, node: node, timeout: timeout).facts()
         default: .failed(.unconfigured, "the probe '\(call.descriptor)' has no adapter")
         }
+    }
+
+    /// Returns the TLS settings of the server's entry in `endpoints`, if the probe asks for TLS.
+    private func encryption(for server: ProbedServer, in inventory: Inventory) -> TLSOptions? {
+        guard server.call["tls"] == "always" else {
+            return nil
+        }
+        let endpoint = inventory.endpoint(for: "https://\(WebURL.bracketed(server.host)):\(server.port)")
+        var options = endpoint?.tls ?? TLSOptions()
+        options.authorities = options.authorities ?? self.trustedAuthorities
+        return options
     }
 
     /// Finds the node's port and reads the secrets, runs the adapter, and masks the secrets in its result.

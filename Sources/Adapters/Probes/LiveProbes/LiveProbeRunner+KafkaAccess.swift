@@ -27,6 +27,11 @@ extension LiveProbeRunner {
         guard let login = access?.login, let mechanism = KafkaLogin.Mechanism(rawValue: login.mechanism.rawValue) else {
             return found
         }
+        guard login.isRefused != true else {
+            throw SecretReading.Problem(
+                message: "the login would be unencrypted; set 'kafka.tls' or 'kafka.sasl.allow_unencrypted'"
+            )
+        }
         let password = try login.password.map { source throws(SecretReading.Problem) in try SecretReading.read(source) }
         if let source = login.token {
             found.login = KafkaLogin(

@@ -41,6 +41,13 @@ struct BackupCommand: ParsableCommand {
             try await BackupCommand.reporting {
                 let location = try BackupLocation(self.to, settings: configuration.backup, environment: Environment.all)
                 let keys = try self.key.keys(configuration.backup)
+                if keys == nil, location.isRemote, !self.acceptsClearText(configuration.backup) {
+                    throw BackupError(
+                        .invalid,
+                        "a backup to \(location) leaves this machine, so it needs a key; give --key-file with the output of "
+                            + "'openssl rand -hex 32', or accept the risk with --no-encryption"
+                    )
+                }
                 let files = BackupFiles.paths(of: configuration, readFrom: sources)
                 let backup = try await BackupCreation(of: configuration, files: files, keys: keys).write(to: location)
                 Terminal.output(location.path(of: backup.name))
@@ -49,6 +56,11 @@ struct BackupCommand: ParsableCommand {
                         + (keys == nil ? "not encrypted and without the audit keys; see --key-file)" : "encrypted)")
                 )
             }
+        }
+
+        /// Configured storage lacks a key only with `encryption: false`, and for a directory that covers no other place.
+        private func acceptsClearText(_ settings: BackupSettings) -> Bool {
+            if case .bucket? = settings.storage { true } else { self.key.noEncryption || self.to == nil }
         }
     }
 
@@ -162,7 +174,7 @@ struct BackupKeyOption: ParsableArguments {
     @Option(help: "A file with the output of 'openssl rand -hex 32'. Overrides the configuration's 'key_file'.")
     var keyFile: String?
 
-    @Flag(help: "Use no key, even if the configuration has one.")
+    @Flag(help: "Use no key, even if the configuration has one or the backup leaves this machine.")
     var noEncryption = false
 
     func validate() throws {

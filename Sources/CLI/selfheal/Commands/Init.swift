@@ -90,6 +90,7 @@ struct Init: AsyncParsableCommand {
             return
         }
         let bootstrap = try Self.address(kafka, of: "--kafka")
+        try self.listener.checkLogin(to: bootstrap.host)
         let workers = try self.connect.map { try Self.address($0, of: "--connect") }
         try self.refuseExisting([KafkaProject.sitePath, KafkaProject.clusterPath], or: "move these files away")
         let survey = try await self.survey(from: bootstrap)

@@ -49,6 +49,21 @@ struct KafkaAccessOptions: ParsableArguments {
     )
     var tokenCommand: String?
 
+    @Flag(help: "Send the secret of PLAIN or OAUTHBEARER to other machines without TLS.")
+    var allowUnencrypted = false
+
+    /// Refuses a login whose secret would reach the host unencrypted.
+    func checkLogin(to host: String) throws(ValidationError) {
+        let access = try self.access()
+        if access.login?.mechanism.sendsSecret == true, access.encryption == nil, !host.isLoopbackHost,
+            !self.allowUnencrypted
+        {
+            throw ValidationError(
+                "the login would be sent unencrypted; add --tls, or accept the risk with --allow-unencrypted"
+            )
+        }
+    }
+
     /// Returns the settings, with absolute paths.
     func access() throws(ValidationError) -> KafkaAccess {
         guard self.key == nil || self.certificate != nil else {

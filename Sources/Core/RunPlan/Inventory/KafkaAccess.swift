@@ -11,6 +11,9 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
             case scramSHA256 = "SCRAM-SHA-256"
             case scramSHA512 = "SCRAM-SHA-512"
             case oauthBearer = "OAUTHBEARER"
+
+            /// Whether the password or the token itself goes to the broker.
+            package var sendsSecret: Bool { self == .plain || self == .oauthBearer }
         }
 
         package var mechanism: Mechanism
@@ -24,6 +27,8 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
         package var token: TokenSource?
         /// The TLS settings for the token endpoint, or `nil` if it has only the authorities in ``token``.
         package var tokenTLS: TLSOptions?
+        /// `true` if the login must not be used, because its secret would cross the network unencrypted.
+        package var isRefused: Bool?
 
         package init(_ mechanism: Mechanism, user: String, password: SecretSource?, token: TokenSource? = nil) {
             self.mechanism = mechanism
@@ -38,6 +43,7 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
             case password = "password"
             case token = "token"
             case tokenTLS = "tokenTLS"
+            case isRefused = "isRefused"
         }
     }
 

@@ -161,13 +161,17 @@ struct SiteFile {
 
     private var kafka: [String] {
         let access = self.survey.access
-        let controllers = access.controllers.map { FlowYAML.mapping(Self.fields($0.encryption, $0.login)) ?? "{}" }
-        let entries = FlowYAML.entries(Self.fields(access.encryption, access.login) + [("controllers", controllers)])
+        let controllers = access.controllers.map { FlowYAML.mapping(self.fields($0.encryption, $0.login)) ?? "{}" }
+        let entries = FlowYAML.entries(self.fields(access.encryption, access.login) + [("controllers", controllers)])
         return entries.isEmpty ? [] : ["kafka:"] + entries.map { "  \($0)" }
     }
 
-    private static func fields(_ encryption: TLSOptions?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
-        [("tls", encryption.map { Self.text(of: $0) }), ("sasl", login.flatMap { Self.text(of: $0) })]
+    private func fields(_ encryption: TLSOptions?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
+        let isExposed =
+            encryption == nil && login?.mechanism.sendsSecret == true
+            && self.nodes.contains { !$0.host.isLoopbackHost }
+        let sasl = login.flatMap { Self.text(of: $0, allowsUnencrypted: isExposed) }
+        return [("tls", encryption.map { Self.text(of: $0) }), ("sasl", sasl)]
     }
 
     private static func text(of encryption: TLSOptions) -> String {
@@ -185,7 +189,7 @@ struct SiteFile {
         }
     }
 
-    private static func text(of login: KafkaAccess.Login) -> String? {
+    private static func text(of login: KafkaAccess.Login, allowsUnencrypted: Bool) -> String? {
         let reference = Self.reference(to: login.password)
         let fields: FlowYAML.Fields =
             switch login.token {
@@ -198,6 +202,7 @@ struct SiteFile {
                     ("scope", scope.map(FlowYAML.scalar)), ("ca_file", authorities.map(FlowYAML.scalar)),
                 ]
             }
-        return FlowYAML.mapping([("mechanism", login.mechanism.rawValue)] + fields)
+        let exception: FlowYAML.Fields = [("allow_unencrypted", allowsUnencrypted ? "true" : nil)]
+        return FlowYAML.mapping([("mechanism", login.mechanism.rawValue)] + fields + exception)
     }
 }

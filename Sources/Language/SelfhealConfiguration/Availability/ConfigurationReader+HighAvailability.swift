@@ -18,6 +18,8 @@ extension ConfigurationReader {
         if !url.value.hasPrefix("postgres://"), !url.value.hasPrefix("postgresql://") {
             let help = "write postgres://USER@HOST[:PORT][,HOST…]/DATABASE"
             self.sink.report(.badEndpoint("the store's URL is not valid", at: url.span, help: help))
+        } else {
+            self.checkVerification(ofStore: url)
         }
         return Secret(url.value)
     }

@@ -21,11 +21,4 @@ extension Diagnostic {
             help: "take the token either from 'token_url' or from 'token_command'"
         )
     }
-
-    static func plainToken(at span: SourceSpan) -> Self {
-        var diagnostic = Self.plainPassword(at: span)
-        diagnostic.message = "the token is sent to the brokers unencrypted"
-        diagnostic.help = "add 'tls: true' if the listener supports it"
-        return diagnostic
-    }
 }

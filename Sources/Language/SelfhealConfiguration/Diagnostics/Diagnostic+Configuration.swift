@@ -422,15 +422,6 @@ extension Diagnostic {
         )
     }
 
-    package static func openToEverybody(_ address: String, at span: SourceSpan) -> Self {
-        self.error(
-            542,
-            "anyone who can reach \(address) could start runbooks by sending an alert",
-            at: span,
-            help: "require a token with alertmanager: { token: \"${NAME}\" }, or listen on 127.0.0.1"
-        )
-    }
-
     package static func shortSecret(_ what: String, least: Int, at span: SourceSpan) -> Self {
         self.error(
             543,

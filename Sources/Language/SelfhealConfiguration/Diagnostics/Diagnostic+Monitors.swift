@@ -115,16 +115,6 @@ extension Diagnostic {
         )
     }
 
-    package static func plainPassword(at span: SourceSpan) -> Self {
-        Self(
-            code: Code(581),
-            severity: .warning,
-            message: "the password is sent to the brokers unencrypted",
-            span: span,
-            help: "add 'tls: true' if the listener supports it, or use SCRAM-SHA-512, which does not send the password"
-        )
-    }
-
     package static func noKubernetes(at span: SourceSpan) -> Self {
         Self(
             code: Code(578),

@@ -24,16 +24,6 @@ extension Diagnostic {
         )
     }
 
-    static func plainURLOfTLSListener(at span: SourceSpan) -> Self {
-        Self(
-            code: Code(586),
-            severity: .warning,
-            message: "sign-in and approval links will use 'http://', but the listener serves only HTTPS",
-            span: span,
-            help: "begin 'http.url' with https://"
-        )
-    }
-
     static func sharedIdentity(_ key: String, _ value: Spanned<String>, first: SourceSpan) -> Self {
         self.error(
             587,

@@ -51,6 +51,12 @@ extension KeyTable {
             Key("client_secret", .text, "The OAuth client's secret: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}."),
             Key("scope", .text, "The OAuth scopes to request, separated by spaces."),
             Key("token_command", .command, "For OAUTHBEARER: a program that prints a token, with its arguments."),
+            Key(
+                "allow_unencrypted",
+                .bool,
+                default: false,
+                "Accepts that PLAIN or OAUTHBEARER sends its secret to other machines without TLS."
+            ),
         ],
         rules: [
             .exactlyOne([["user", "password"], ["token_url", "client_id", "client_secret"], ["token_command"]])

@@ -26,6 +26,8 @@ package struct NetworkSettings: Hashable, Sendable {
     package var allowed: [IPNetwork] = []
     package var denied: [IPNetwork] = []
     package var rateLimit: RateLimit?
+    /// The errors of the unprotected routes and logins that the daemon has turned off, by their consequence.
+    package var refusals: [String: [String]] = [:]
 
     package init() {}
 

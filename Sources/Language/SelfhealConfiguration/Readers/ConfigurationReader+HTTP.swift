@@ -25,6 +25,11 @@ extension ConfigurationReader {
                 self.key(node, "webhook '\(name.value)'").map { HTTPSettings.Webhook(name: name.value, key: $0) }
             }
         }
+        var settings = stored
+        settings.metrics = self.metricsAccess(&reader)
+        settings.allowsPlainHTTP = reader.flag("allow_plain_http")
+        let routes = self.words("allow_anonymous", of: HTTPSettings.AnonymousRoute.allCases.map(\.rawValue), reader)
+        settings.anonymousRoutes = Set((routes ?? []).compactMap(HTTPSettings.AnonymousRoute.init))
         guard let listen else {
             return nil
         }
@@ -32,14 +37,31 @@ extension ConfigurationReader {
             self.sink.report(.badListenAddress(listen.value, at: listen.span))
             return nil
         }
-        if ([key] + webhooks.map(\.key)).contains(.open), !Self.isOnThisMachine(address) {
-            self.sink.report(.openToEverybody(address, at: listen.span))
-        }
-        var settings = stored
         (settings.address, settings.port) = (address, port)
         (settings.alertmanager, settings.webhooks) = (key, webhooks)
         (settings.publicURL, settings.tls) = (url, tls)
         return settings
+    }
+
+    private func metricsAccess(_ http: inout MappingReader) -> HTTPSettings.Metrics {
+        var access = HTTPSettings.Metrics.open
+        http.section("metrics") { metrics, _ in
+            let token = self.secret("token", &metrics)
+            if !metrics.flag("enabled") {
+                access = .off
+            } else if metrics.keySpan("token") != nil {
+                access = self.longEnough(token, "'metrics'").map { .token($0) } ?? .off
+            }
+        }
+        return access
+    }
+
+    private func longEnough(_ secret: Spanned<Secret<String>>?, _ what: String) -> Secret<String>? {
+        if let secret, secret.value.reveal().utf8.count < Self.minSecretBytes {
+            self.sink.report(.shortSecret(what, least: Self.minSecretBytes, at: secret.span))
+            return nil
+        }
+        return secret?.value
     }
 
     /// Whether a path needs no escaping in a link or a cookie, and has no empty or relative segment.
@@ -106,14 +128,10 @@ extension ConfigurationReader {
         guard !isOpen else {
             return .open
         }
-        guard let key = token ?? signature else {
+        guard let key = self.longEnough(token ?? signature, what) else {
             return nil
         }
-        guard key.value.reveal().utf8.count >= Self.minSecretBytes else {
-            self.sink.report(.shortSecret(what, least: Self.minSecretBytes, at: key.span))
-            return nil
-        }
-        return forge.map { .forge($0.value, key.value) } ?? (token == nil ? .signature(key.value) : .token(key.value))
+        return forge.map { .forge($0.value, key) } ?? (token == nil ? .signature(key) : .token(key))
     }
 
     /// `127.0.0.1:9480`, `[::1]:9480`.
@@ -140,8 +158,4 @@ extension ConfigurationReader {
     }
 
     private static let sixBytes = Set("0123456789abcdefABCDEF:.".utf8)
-
-    private static func isOnThisMachine(_ address: String) -> Bool {
-        address == "::1" || address.hasPrefix("127.")
-    }
 }

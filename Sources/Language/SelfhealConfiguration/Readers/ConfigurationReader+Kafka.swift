@@ -24,15 +24,7 @@ extension ConfigurationReader {
 
     private func listener(_ reader: inout MappingReader) -> KafkaAccess {
         let encryption = self.encryption("tls", &reader)
-        let login = reader.take("sasl").flatMap(self.login)
-        if let login, encryption == nil {
-            switch login.access.mechanism {
-            case .plain: self.sink.report(.plainPassword(at: login.span))
-            case .oauthBearer: self.sink.report(.plainToken(at: login.span))
-            case .scramSHA256, .scramSHA512: break
-            }
-        }
-        return KafkaAccess(encryption: encryption, login: login?.access)
+        return KafkaAccess(encryption: encryption, login: reader.take("sasl").flatMap(self.login))
     }
 
     /// Reads a key that is `true`, `false` or a mapping of TLS settings.
@@ -54,17 +46,19 @@ extension ConfigurationReader {
         return self.clientTLS(&inner)
     }
 
-    private func login(_ node: YAMLNode) -> (access: KafkaAccess.Login, span: SourceSpan)? {
+    private func login(_ node: YAMLNode) -> KafkaAccess.Login? {
         guard var reader = MappingReader(node, what: "'sasl'", keys: .kafkaSASL, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
+        // It applies once the brokers are known.
+        _ = reader.bool("allow_unencrypted")
         let words = KafkaAccess.Login.Mechanism.allCases.map(\.rawValue).joined(separator: ", ")
         let mechanism = reader.require("mechanism", because: "use one of \(words)").flatMap {
             reader.word($0, "mechanism", KafkaAccess.Login.Mechanism.self)
         }
         if let mechanism, mechanism.value == .oauthBearer {
-            return self.bearerLogin(&reader).map { ($0, mechanism.span) }
+            return self.bearerLogin(&reader)
         }
         self.refuse(Self.tokenKeys, without: "'mechanism: OAUTHBEARER'", &reader)
         let user = reader.requiredText("user", because: "add the SASL user, such as user: selfheal")
@@ -73,6 +67,6 @@ extension ConfigurationReader {
         guard let mechanism, let user, let password else {
             return nil
         }
-        return (KafkaAccess.Login(mechanism.value, user: user.value, password: password), mechanism.span)
+        return KafkaAccess.Login(mechanism.value, user: user.value, password: password)
     }
 }

@@ -61,8 +61,7 @@ extension ConfigurationReader {
     }
 
     private static func isOnThisMachine(_ place: String) -> Bool {
-        let host = HostAndPort(place)?.host ?? place
-        return host == "localhost" || host == "::1" || host == "[::1]" || host.hasPrefix("127.")
+        (HostAndPort(place)?.host ?? place).isLoopbackHost
     }
 
     /// Reads a node's `pod`.

@@ -322,6 +322,9 @@ extension ConfigurationReader {
                 maxOutput: checked.maxOutput
             )
             monitor.symptoms = checked.symptoms
+            if case .generic(let call) = checked.probe, call.exposesPassword(to: node.host) {
+                self.sink.reportOnce(.plainRedisLogin(at: entry.name.span))
+            }
             if let port = checked.probe.port(of: node), node.port(named: port) == nil {
                 self.ownMonitors.missingPorts[port, default: (entry.name.span, [])].nodes.append(node)
             }

@@ -106,9 +106,6 @@ extension ConfigurationReader {
         if http.tls == nil, let network = root["security"]?["network"], network["enabled"]?.scalar?.text != "false" {
             warn(network["tls"]?.pair("min_version") ?? network["tls"]?.pair("cipher_suites"), without: "http.tls")
         }
-        if http.tls != nil, let url = root["http"]?["url"], url.scalar?.text.lowercased().hasPrefix("http://") == true {
-            self.sink.report(.plainURLOfTLSListener(at: url.span))
-        }
         let people = root["people"]?.sequence ?? []
         if http.tls?.clientAuthorities == nil {
             warn(people.compactMap { $0.pair("certificate") }.first, without: "http.tls.client_ca_file")

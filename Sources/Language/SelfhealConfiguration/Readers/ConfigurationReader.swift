@@ -118,6 +118,7 @@ struct ConfigurationReader {
         self.checkOutagesAreSelected(root["watch"]?["channels"], in: site)
         self.metrics(&reader, &site.http)
         self.checkListenerSecurity(root, site)
+        self.protect(&site, root)
         site.storePostgres = self.sharedStore(&reader)
         site.highAvailability = self.highAvailability(&reader, site)
         self.disasterRecovery(&reader, &site, channels: names)

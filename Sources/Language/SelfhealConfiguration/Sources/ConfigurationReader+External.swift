@@ -104,9 +104,7 @@ extension ConfigurationReader {
             self.sink.report(.badWebAddress(in: "'\(section)'", at: text.span))
             return nil
         }
-        let address = IPAddress(url.host)?.description ?? ""
-        let isLocal = url.hasHost("localhost") || address == "::1" || address.hasPrefix("127.")
-        if let credentials, !url.isEncrypted, !isLocal {
+        if let credentials, !url.isEncrypted, !url.isOnThisMachine {
             self.sink.report(.tokenInTheOpen(at: credentials, url: text.span))
         }
         return text.value.hasSuffix("/") ? String(text.value.dropLast()) : text.value

@@ -38,7 +38,7 @@ extension Daemon {
                 let files = self.dependencies.reloader?.current
                 return [
                     self.healthProblem, self.health.now.listenerProblem, files?.refusalNotice, files?.rejectionNotice,
-                    files?.backupNotice,
+                    files?.backupNotice, files?.protectionNotice,
                 ]
                 .compactMap { $0?.printable }.joined(separator: "\n")
             case .metrics: return Self.fitting(await routes.metricsPage().body)

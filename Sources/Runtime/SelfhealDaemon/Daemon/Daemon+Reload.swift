@@ -41,6 +41,11 @@ extension Daemon {
             else: "All runbooks are loaded."
         )
         await self.report(DaemonProblem.backupSettings, files.backupNotice, else: "The backup settings are in use.")
+        await self.report(
+            DaemonProblem.protection,
+            files.protectionNotice,
+            else: "No setting is refused as unprotected."
+        )
     }
 
     private func report(_ problem: String, _ notice: String?, else recovery: String) async {

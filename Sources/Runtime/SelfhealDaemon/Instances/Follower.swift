@@ -165,12 +165,15 @@ package final class Follower: Sendable {
             }
         }
         hooks.middleware = { request, next in
-            request.claimsToBeFromPeer ? await self.answerPeer(request, probes) : await next(request)
+            if let refusal = self.configuration().http?.refusal(ofUnencrypted: request) {
+                return Self.formatted(request, refusal)
+            }
+            return request.claimsToBeFromPeer ? await self.answerPeer(request, probes) : await next(request)
         }
         let routes = [
-            self.route("/health") { HTTPAnswer(200, "the daemon is healthy, and is a follower\n") },
-            self.route("/ready") { Self.readiness(forwarder) },
-            self.route("/metrics") { self.metrics() },
+            self.route("/health") { _ in HTTPAnswer(200, "the daemon is healthy, and is a follower\n") },
+            self.route("/ready") { _ in Self.readiness(forwarder) },
+            self.route("/metrics") { self.configuration().http?.refusal(ofScraper: $0) ?? self.metrics() },
         ]
         return try await HTTPServer.start(
             address: settings.address,
@@ -203,7 +206,7 @@ package final class Follower: Sendable {
         case .token(let secret) where SenderToken.isGiven(secret, in: head):
             .allow(bytes: AlertReader.messageBytes)
         case .token: .refuse(SenderToken.challenge)
-        case .signature, .forge: nil
+        case .signature, .forge, .refused: nil
         }
     }
 
@@ -224,11 +227,12 @@ package final class Follower: Sendable {
     }
 
     /// Returns a route that the follower answers itself, behind `security.network`.
-    private func route(_ path: String, _ body: @escaping @Sendable () -> HTTPAnswer) -> HTTPRoute {
+    private func route(_ path: String, _ body: @escaping @Sendable (HTTPRequest) -> HTTPAnswer) -> HTTPRoute {
         HTTPRoute(["GET", "HEAD"], path) { request in
             var request = request
             let settings = self.configuration().network
-            var answer = self.network.screen(&request, by: settings) ?? body()
+            let refusal = self.network.screen(&request, by: settings)
+            var answer = refusal ?? body(request)
             answer.headers += NetworkGuard.headers(for: request, by: settings)
             return answer
         }

@@ -11,6 +11,8 @@ extension DaemonProblem {
     static let backup = "backup"
     static let migrationBackup = "migration-backup"
     static let backupSettings = "backup-settings"
+    /// A route or a login is off, because it would expose credentials or data.
+    static let protection = "protection"
     static let silences = "alertmanager-silences"
     /// It has no observable end, so an operator closes it.
     static let droppedNodes = "dropped-nodes"

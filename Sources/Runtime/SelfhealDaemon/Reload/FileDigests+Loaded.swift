@@ -39,6 +39,7 @@ extension FileDigests {
             permissions: digest(permissions),
             hasRejectedFiles: files.snapshot.refusal != nil || !files.snapshot.rejections.isEmpty
                 || configuration.listenerRefusal != nil || configuration.backup.refusal != nil
+                || !configuration.network.refusals.isEmpty
         )
     }
 }

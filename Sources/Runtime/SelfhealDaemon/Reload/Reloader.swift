@@ -152,6 +152,14 @@ extension LoadedFiles {
         }
     }
 
+    /// The notice of the unprotected settings that are turned off, until they are fixed.
+    var protectionNotice: String? {
+        let sentences = self.configuration.network.refusals.sorted { $0.key < $1.key }.map { consequence, errors in
+            "\(consequence): \(errors.prefix(Self.rejectionsShown).joined(separator: "; "))."
+        }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
+
     /// The notice of the runbooks that were rejected, until they are fixed.
     package var rejectionNotice: String? {
         let all = self.snapshot.rejections

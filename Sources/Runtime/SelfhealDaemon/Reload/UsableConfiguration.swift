@@ -6,7 +6,7 @@ import ProjectFiles
 import RunbookSource
 import SelfhealConfiguration
 
-/// A configuration in which the listener, the backups' destination or a directory of runbooks may be refused.
+/// A configuration in which the listener, the backups' destination, a login or a directory of runbooks may be refused.
 ///
 /// A starting daemon turns such a part off. A running one refuses the whole change instead, and so keeps what works,
 /// unless that part is off already.
@@ -33,6 +33,8 @@ struct UsableConfiguration {
             case .listener where old == nil || old?.listenerRefusal != nil:
                 self.configuration.listenerRefusal = self.configuration.listenerRefusal ?? text
             case .backup where old == nil || old?.backup.refusal != nil: backupError = backupError ?? text
+            case .unprotected(let consequence) where old == nil || old?.network.refusals[consequence] != nil:
+                self.configuration.network.refusals[consequence, default: []].append(text)
             case .runbooks where previous?.snapshot.rejections.contains(text) ?? true: self.rejections.append(text)
             default: throw LoadFailure(.invalid, error.locatedText)
             }

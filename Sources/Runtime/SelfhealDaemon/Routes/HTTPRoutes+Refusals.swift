@@ -32,7 +32,8 @@ extension HTTPRoutes {
         var request = request
         let settings = self.engine.configuration.network
         var answer: HTTPAnswer
-        if let refusal = network.screen(&request, by: settings) {
+        let screened = network.screen(&request, by: settings)
+        if let refusal = screened ?? self.settings?.refusal(ofUnencrypted: request) {
             if request.isForAlerts {
                 _ = self.refused(request, refusal)
             } else {

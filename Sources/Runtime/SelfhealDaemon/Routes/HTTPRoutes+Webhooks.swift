@@ -45,7 +45,7 @@ extension HTTPRoutes {
             }
             // The headers with the id of a delivery are not signed.
             identifier = Alert.keyPrefix + ContentDigest(of: request.body).hexadecimal
-        case .token, .open:
+        case .token, .open, .refused:
             let key = request.header("idempotency-key") ?? request.header(Self.snsHeader)
             identifier = key.map { Alert.keyPrefix + $0 } ?? self.daemon.nextRun().text
         }

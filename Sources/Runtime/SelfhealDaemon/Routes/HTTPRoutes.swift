@@ -58,7 +58,7 @@ struct HTTPRoutes: Sendable {
 
     var table: [HTTPRoute] {
         [
-            HTTPRoute(["GET", "HEAD"], "/metrics") { _ in await self.metricsPage() },
+            HTTPRoute(["GET", "HEAD"], "/metrics") { await self.scrape($0) },
             HTTPRoute(["GET", "HEAD"], "/health") { _ in self.health() },
             HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
             HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
@@ -79,6 +79,13 @@ struct HTTPRoutes: Sendable {
     }
 
     // MARK: Health and metrics
+
+    private func scrape(_ request: HTTPRequest) async -> HTTPAnswer {
+        if let refusal = self.settings?.refusal(ofScraper: request) {
+            return self.refused(request, refusal)
+        }
+        return await self.metricsPage()
+    }
 
     /// Renders the metrics off the event loop, because ten thousand nodes produce megabytes and alerts must not wait
     /// for that.
@@ -167,6 +174,7 @@ struct HTTPRoutes: Sendable {
     func refusal(of request: HTTPRequest, _ key: HTTPSettings.Key) -> HTTPAnswer? {
         switch key {
         case .open: return nil
+        case .refused: return HTTPAnswer(403, "senders without a token are refused; see 'http.allow_anonymous'\n")
         case .token(let secret): return SenderToken.isGiven(secret, in: request) ? nil : SenderToken.challenge
         case .forge(let forge, let secret): return forge.refusal(of: request, secret)
         case .signature(let secret):

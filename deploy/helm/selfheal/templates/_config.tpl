@@ -26,6 +26,23 @@
 
 {{/* The store's directory must belong to the daemon's user, and the root of a volume belongs to root. */}}
 {{- $own := dict "store" (dict "folder" "/var/lib/selfheal/store") "http" (dict "listen" "0.0.0.0:9480") -}}
+
+{{/* The chart has no certificate or token to give, so it accepts the risks of a listener that stays inside the cluster. */}}
+{{- $http := $config.http | default dict -}}
+{{- $isInternal := eq .Values.service.type "ClusterIP" -}}
+{{- if not (or $http.tls (hasKey $http "allow_plain_http")) -}}
+{{- if not $isInternal -}}
+{{- fail "service.type exposes the listener outside the cluster; set config.http.tls, or accept the risk with config.http.allow_plain_http=true" -}}
+{{- end -}}
+{{- $_ := set $own.http "allow_plain_http" true -}}
+{{- end -}}
+{{- if not (or $http.metrics (hasKey $http "allow_anonymous")) -}}
+{{- if or (not $isInternal) $http.url (and .Values.istio.enabled .Values.istio.gateways) -}}
+{{- fail "the listener is reachable from outside the cluster; set config.http.metrics.token, or accept the risk with config.http.allow_anonymous={metrics}" -}}
+{{- end -}}
+{{- $_ := set $own.http "allow_anonymous" (list "metrics") -}}
+{{- end -}}
+
 {{- if not (or $config.cluster $config.clusters $config.include) -}}
 {{- $node := dict "name" "localhost" "host" "127.0.0.1" "roles" (list "local") "monitors" list -}}
 {{- $_ := set $own "cluster" (dict "name" "default" "nodes" (list $node)) -}}

@@ -17,6 +17,9 @@ spec:
       scheme: {{ include "selfheal.scheme" . }}
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- with .Values.serviceMonitor.authorization }}
+      authorization: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- with .Values.serviceMonitor.tlsConfig }}
       tlsConfig: {{- toYaml . | nindent 8 }}
       {{- end }}

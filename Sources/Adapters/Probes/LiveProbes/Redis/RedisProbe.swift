@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CurlTransfer
 import Probes
 import RunPlan
 import RunVocabulary
@@ -13,22 +14,18 @@ enum RedisProbe {
     private static let sentinelChannel = "__sentinel__:hello"
 
     /// Sends all commands at once, and reads until the server closes the connection.
-    static func probe(_ server: ProbedServer) async -> [String: Fact] {
+    static func probe(_ server: ProbedServer, tls: TLSOptions?) async -> [String: Fact] {
+        guard !server.call.exposesPassword(to: server.host) else {
+            return .failed(.unconfigured, "the password would be sent unencrypted; \(ProbeDescriptor.redisTLSHelp)")
+        }
         let (user, password) = (server.call["user"], server.secrets["password"]?.reveal())
         var commands = [["INFO"], ["PUBSUB", "NUMSUB", self.sentinelChannel], ["QUIT"]]
         let authenticates = user != nil || password != nil
         if authenticates {
             commands.insert(["AUTH"] + (user.map { [$0] } ?? []) + [password ?? ""], at: 0)
         }
-        let reply = await server.prober.exchange(
-            SocketExchange(
-                address: server.host,
-                port: server.port,
-                send: commands.flatMap(RedisProtocol.command),
-                readLimit: self.replyLimit,
-                timeout: server.timeout.duration
-            )
-        )
+        let start = ContinuousClock.now
+        let reply = await self.exchange(commands.flatMap(RedisProtocol.command), with: server, tls: tls)
         guard reply.outcome != .refused else {
             return ["answered": .bool(false), "problem": .string("connection refused")]
         }
@@ -37,8 +34,52 @@ enum RedisProbe {
             return .failed(ProbeFailureKind(outcome), "\(outcome)")
         }
         facts["answered"] = .bool(true)
-        facts["latency"] = .span(Milliseconds(reply.totalDuration))
+        facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
         return facts
+    }
+
+    private static func exchange(
+        _ request: [UInt8],
+        with server: ProbedServer,
+        tls: TLSOptions?
+    ) async -> (bytes: [UInt8], outcome: SocketReply.Outcome) {
+        let timeout = server.timeout.duration
+        guard let tls else {
+            let reply = await server.prober.exchange(
+                SocketExchange(
+                    address: server.host,
+                    port: server.port,
+                    send: request,
+                    readLimit: self.replyLimit,
+                    timeout: timeout
+                )
+            )
+            return (reply.bytes, reply.outcome)
+        }
+        let deadline = ContinuousClock.now + timeout
+        let stream: EncryptedStream
+        do throws(TransferError) {
+            stream = try await EncryptedStream(server.host, server.port, tls, timeout, server.prober)
+        } catch {
+            return ([], error.outcome(in: .connect))
+        }
+        var (bytes, unsent) = ([UInt8](), request)
+        while bytes.count < self.replyLimit {
+            do throws(SocketFailure) {
+                let part = try await stream.exchange(
+                    unsent,
+                    receivingUpTo: self.replyLimit - bytes.count,
+                    timeout: deadline - .now
+                )
+                guard !part.isEmpty else {
+                    break
+                }
+                (bytes, unsent) = (bytes + part, [])
+            } catch {
+                return (bytes, error.outcome)
+            }
+        }
+        return (bytes, .completed)
     }
 
     /// Interprets the server's replies; returns `nil` if they are incomplete.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunVocabulary
 
 extension ProbeDescriptor {
     package static let redis = ProbeDescriptor(
@@ -11,6 +12,11 @@ extension ProbeDescriptor {
             ProbeArgument("port", .port, "the name or number of the targets' port", default: "main"),
             ProbeArgument("user", .text, "the ACL user, in place of the default user"),
             ProbeArgument("password", .secret, "the password, as ${NAME}, ${file:/path} or ${vault:PATH#KEY}"),
+            ProbeArgument(
+                "tls",
+                .choice(["always", "never"]),
+                "the use of TLS, which a password for another machine must state"
+            ),
         ],
         fields: [
             .answered,
@@ -56,6 +62,9 @@ extension ProbeDescriptor {
         )
     )
 
+    /// The fix for ``ProbeCall/exposesPassword(to:)``.
+    package static let redisTLSHelp = "add 'tls: always' to the probe, or accept the risk with 'tls: never'"
+
     private static func redisSample(_ role: String, _ facts: [String: Fact]) -> [String: Fact] {
         let usual: [String: Fact] = [
             "version": .string("7.0.15"), "loading": .bool(false), "role": .string(role), "offset": .int(0),
@@ -64,5 +73,13 @@ extension ProbeDescriptor {
         let link: [String: Fact] =
             role == "replica" ? ["primary_address": .string("primary:6379"), "priority": .int(100)] : [:]
         return usual.merging(link) { $1 }.merging(facts) { _, given in given }
+    }
+}
+
+extension ProbeCall {
+    /// Whether this is a Redis probe that would send its password to another machine unencrypted, without saying so.
+    package func exposesPassword(to host: String) -> Bool {
+        self.descriptor == .redis && self.literals["password"] != nil && self.literals["tls"] == nil
+            && !host.isLoopbackHost
     }
 }

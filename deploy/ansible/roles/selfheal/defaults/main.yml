@@ -2,6 +2,7 @@
 selfheal_package: ""
 
 # Required: the contents of selfheal.yaml. 'store.folder' defaults to /var/lib/selfheal.
+# The role adds no listener. For one beyond loopback, put the certificate and the key of 'http.tls' in selfheal_files.
 selfheal_config: {}
 
 # Files on the control machine that are copied to /etc/selfheal/runbooks. Ansible does not template them.
