@@ -59,7 +59,11 @@ class Story(Case):
                 {"name": "max", "roles": ["lead"], "phone": LEAD},
             ],
             "security": {"speak_for_others": True},
-            "http": {"listen": f"127.0.0.1:{self.port}", "url": "https://selfheal.example", "allow_anonymous": ["metrics"]},
+            "http": {
+                "listen": f"127.0.0.1:{self.port}",
+                "url": "https://selfheal.example",
+                "allow_anonymous": ["metrics"],
+            },
             "monitoring": {"interval": "1s"},
             "notifications": {
                 "channels": self.phone.channels(),

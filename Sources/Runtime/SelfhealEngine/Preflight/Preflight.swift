@@ -343,6 +343,17 @@ package struct Preflight {
             let help = "write 'kubernetes: { in_cluster: true }' or 'kubernetes: { kubeconfig: PATH }' there"
             return [Problem("the address of the Kubernetes API is not configured", help)]
         }
+        if case .generic(let call) = probe {
+            let exposed = self.problems(
+                on: step,
+                where: { call.exposesPassword(to: $0.host) },
+                { "the password would be sent to Redis on \($0) unencrypted" },
+                ProbeDescriptor.redisTLSHelp
+            )
+            guard exposed.isEmpty else {
+                return exposed
+            }
+        }
         guard let port = probe.port else {
             return []
         }
