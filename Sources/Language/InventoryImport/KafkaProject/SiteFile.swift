@@ -169,7 +169,7 @@ struct SiteFile {
     private func fields(_ encryption: TLSOptions?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
         let isExposed =
             encryption == nil && login?.mechanism.sendsSecret == true
-            && self.nodes.contains { !$0.host.isLoopbackHost }
+            && (self.survey.brokers + self.survey.controllers).contains { !$0.address.host.isLoopbackHost }
         let sasl = login.flatMap { Self.text(of: $0, allowsUnencrypted: isExposed) }
         return [("tls", encryption.map { Self.text(of: $0) }), ("sasl", sasl)]
     }

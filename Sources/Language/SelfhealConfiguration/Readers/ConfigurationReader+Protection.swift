@@ -97,7 +97,7 @@ extension ConfigurationReader {
         else {
             return login
         }
-        self.sink.reportOnce(.plainKafkaLogin(refused.mechanism, at: mechanism.span))
+        self.sink.report(.plainKafkaLogin(refused.mechanism, at: mechanism.span))
         refused.isRefused = true
         return refused
     }
