@@ -55,7 +55,7 @@ struct KafkaHealer {
         var configuration = self.spec["config"] ?? [:]
         // The store's directory must belong to the daemon's user, and the root of a volume belongs to root.
         configuration = configuration.setting("store", "folder", to: .string("\(Self.state)/store"))
-        configuration = configuration.setting("http", "listen", to: .string("0.0.0.0:\(Self.port)"))
+        configuration = configuration.setting("http", to: Self.listener(configuration["http"], port: Self.port))
         return (self.spec["runbooks"] ?? [:]).setting(Self.configurationFile, to: .string(configuration.prettyText))
     }
 

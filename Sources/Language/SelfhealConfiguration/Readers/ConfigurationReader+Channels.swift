@@ -531,10 +531,6 @@ private struct MailServer {
         self.scheme = port == 465 ? .smtps : .smtp
         let bracketed = host.contains(":") ? "[\(host)]" : host
         self.text = "\(self.scheme.rawValue)://\(bracketed)\(port.map { ":\($0)" } ?? "")"
-        self.isOnThisMachine = Self.isOnThisMachine(host)
-    }
-
-    private static func isOnThisMachine(_ host: String) -> Bool {
-        host == "localhost" || host == "::1" || host.hasPrefix("127.")
+        self.isOnThisMachine = host.isLoopbackHost
     }
 }
