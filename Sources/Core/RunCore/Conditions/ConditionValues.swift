@@ -411,7 +411,7 @@ extension CELValue {
         case .record(let record) where record.identity != nil: self.text
         case .record, .map: (self.field("target") ?? self.field("name"))?.ownName
         case .list: nil
-        default: self.text.cut(to: 40).printable
+        default: self.text.plainLine.cut(to: 40).printable
         }
     }
 
