@@ -62,6 +62,12 @@ package struct Verification: Sendable {
             requestedBy: "somebody-else"
         )
         actual.onEvidence = assumptions.kafka.onEvidence
+        if let refusal = actual.emptinessRefusals.first {
+            throw Refusal(
+                message: "the run would not start: \(refusal.message)",
+                help: "give other values with '--param', or other nodes with '--nodes' or '--config'"
+            )
+        }
         self.actual = actual
         self.preview = PlanPreview(of: actual)
         self.deadlinePolicy = DeadlinePolicy(self.preview, plan, assumptions)

@@ -35,9 +35,7 @@ extension Simulation {
         case .notify(let notice): self.notify(notice)
         case .note(let note): self.record(note)
         case .finish(let outcome, let reason):
-            // A successful run may still hold the reason for an earlier branch, which is not the reason for its
-            // success.
-            let why = reason.isEmpty || outcome == .succeeded ? "" : ": \(reason)"
+            let why = reason.isEmpty ? "" : ": \(reason)"
             let rest = why.isEmpty ? "" : self.unseen(reason)
             self.note(.end, outcome.rawValue + why, shown: outcome.rawValue + rest)
             self.endRun(.ended(outcome, reason: reason))

@@ -34,11 +34,12 @@ enum SimulationParameters {
                 continue
             }
             parameters[parameter.name] = ParameterText.fact(text, of: parameter.kind)
+            let span = (given[parameter.name] == nil ? listed?.span : nil) ?? scenario.span
             if parameters[parameter.name] == nil {
                 let problem = "'\(text)' is not a valid value for parameter '\(parameter.name)'"
-                let span = given[parameter.name] == nil ? listed?.span : nil
-                let help = "expected \(parameter.kind.example)"
-                diagnostics.append(.simulationParameter(problem, at: span ?? scenario.span, help: help))
+                diagnostics.append(.simulationParameter(problem, at: span, help: "expected \(parameter.kind.example)"))
+            } else if let problem = parameters[parameter.name].flatMap(parameter.textProblem) {
+                diagnostics.append(.simulationParameter(problem, at: span, help: "give a value that 'run' accepts"))
             }
         }
         return (diagnostics.hasErrors ? nil : parameters, diagnostics)

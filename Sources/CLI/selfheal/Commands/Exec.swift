@@ -105,7 +105,7 @@ struct Exec: AsyncParsableCommand {
             try self.configuration.refuseSiteForServer()
             return try await client.exec(order)
         }
-        if let configuration = self.configuration.loadForOtherUsersEngine() {
+        if let configuration = self.configuration.loadForOtherUsersEngine(), !self.configuration.inheritsNodes {
             try await self.submit(order, configuration)
         }
         let (all, isComplete) = try await self.configuration.loadForRun()

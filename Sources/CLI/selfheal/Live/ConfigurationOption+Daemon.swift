@@ -39,6 +39,11 @@ extension ConfigurationOption {
         return (try self.report(loaded).configuration.withExternalSecrets(), true)
     }
 
+    /// Whether the environment inherits nodes, for which ``loadForRun()`` refuses a run.
+    var inheritsNodes: Bool {
+        self.loadWithoutExternalValues(from: self.layers.sources)?.inheritsNodes == true
+    }
+
     /// Whether the daemon does the probing for a command whose own configuration is usable.
     ///
     /// It does not if the store's owner tries out another file or environment.
@@ -76,8 +81,9 @@ extension ConfigurationOption {
             return nil
         }
         let subject = "the daemon that holds the store uses"
-        if !self.sharesEnvironment(with: daemon), let own = self.setup.environment {
-            let other = daemon.environment.map { "the environment '\($0)'" } ?? "no environment"
+        if !self.sharesEnvironment(with: daemon), let own = self.setup.environment ?? self.writtenEnvironment {
+            let other =
+                (daemon.environment ?? self.writtenEnvironment).map { "the environment '\($0)'" } ?? "no environment"
             return "\(subject) \(other), and this command names '\(own)'".printable
         }
         guard NewFile.exists(self.resolvedPath), !self.sharesFile(with: daemon) else {
@@ -100,7 +106,18 @@ extension ConfigurationOption {
     }
 
     private func sharesEnvironment(with daemon: DaemonSetup) -> Bool {
-        [nil, daemon.environment].contains(self.setup.environment)
+        guard self.setup.environment != daemon.environment else {
+            return true
+        }
+        let written = self.writtenEnvironment
+        return [nil, daemon.environment ?? written].contains(self.setup.environment ?? written)
+    }
+
+    /// The file's own `environment`, which applies to every process that is given no other.
+    private var writtenEnvironment: String? {
+        var sources = self.layers.sources
+        sources.overlay = nil
+        return self.loadWithoutExternalValues(from: sources)?.environment
     }
 
     private func sharesFile(with daemon: DaemonSetup) -> Bool {

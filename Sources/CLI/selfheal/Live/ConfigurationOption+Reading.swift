@@ -62,27 +62,32 @@ extension ConfigurationOption {
     ///
     /// That engine uses its own configuration, so Vault and discovery are not asked, and unreadable secrets are not reported.
     func loadForEngine() -> SelfhealConfiguration? {
+        let loaded = self.loadWithoutExternalValues(from: self.layers.sources)
+        guard let configuration = loaded?.configuration ?? loaded?.partial else {
+            return nil
+        }
+        return StoreState(configuration: configuration).engine != nil ? configuration : nil
+    }
+
+    /// Loads the file without asking Vault or Consul, and reports nothing.
+    func loadWithoutExternalValues(from sources: ConfigurationSources) -> LoadedConfiguration? {
         // The caller loads the file again, which would fail for a pipe.
         var status = stat()
         guard stat(self.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             return nil
         }
-        var sources = self.layers.sources
+        var sources = sources
         sources.readExternal = ConfigurationSources.here.readExternal
         let document = YAMLDocument.parse(
             SourceFile(path: self.resolvedPath, text: TextFile.text(of: self.resolvedPath)),
             features: .configuration
         )
-        let loaded = SelfhealConfiguration.load(
+        return SelfhealConfiguration.load(
             document,
             from: sources,
             baseDirectory: TextFile.directory(of: self.resolvedPath),
             leavingOutIncompleteChannels: true
         )
-        guard let configuration = loaded.configuration ?? loaded.partial else {
-            return nil
-        }
-        return StoreState(configuration: configuration).engine != nil ? configuration : nil
     }
 }
 

@@ -59,7 +59,7 @@ extension RunContext {
     private func unmatchedSelection(in list: CELNode) -> ResolvedSelection? {
         switch list.kind {
         case .global(let name):
-            return self.selection(name).flatMap {
+            return (self.selection(name) ?? self.selection(keptIn: name)).flatMap {
                 $0.isUnmatched && $0.missing.isEmpty && $0.unknownLabel == nil ? $0 : nil
             }
         case .macro(let macro): return self.unmatchedSelection(in: macro.target)
@@ -68,6 +68,15 @@ extension RunContext {
             return self.unmatchedSelection(in: right) == nil ? nil : self.unmatchedSelection(in: left)
         default: return nil
         }
+    }
+
+    /// Returns the selection for which a variable is only another name.
+    private func selection(keptIn variable: String) -> ResolvedSelection? {
+        let sources = self.expressions(assignedTo: variable)
+        guard sources.count == 1, case .global(let name) = sources[0].root.kind else {
+            return nil
+        }
+        return self.selection(name)
     }
 
     /// Adds the empty loops of a runbook to the reason of its ending, unless it has ended early.

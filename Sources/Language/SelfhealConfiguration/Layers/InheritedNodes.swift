@@ -39,4 +39,8 @@ extension LoadedConfiguration {
             (self.configuration, self.partial) = (nil, nil)
         }
     }
+
+    package var inheritsNodes: Bool {
+        self.diagnostics.contains { $0.code == Diagnostic.Code(597) }
+    }
 }
