@@ -63,6 +63,23 @@ extension IntegrationTests {
             }
         }
 
+        @Test(arguments: [[], ["--environment", "production"]])
+        func `the file's environment counts for a process that is given no other`(options: [String]) async throws {
+            let listener = try ClosedPort()
+            let project = try Project([
+                "selfheal.yaml": Self.site + "environment: staging\nhttp: { listen: \"127.0.0.1:\(listener.port)\" }",
+                "job.yaml": "runbook: job\nsteps: [{ run: { local: true, command: [\"true\"], effect: changes } }]",
+            ])
+            let daemon = try Running(project.arguments(["serve"] + options))
+            defer { daemon.signal(SIGKILL) }
+            try await daemon.writes("listening on")
+            for site in [[], ["--environment", "staging"]] {
+                let run = try await Selfheal.run(project.arguments(["run", "job.yaml"] + site))
+                let reason = "the environment 'production', and this command names 'staging'"
+                #expect(options.isEmpty ? run.status == 0 : run.status == 2 && run.complaint.contains(reason), "\(run)")
+            }
+        }
+
         @Test func `a run for staging does not reach the nodes at the top level`() async throws {
             let project = try Project([
                 "selfheal.yaml": """

@@ -40,6 +40,13 @@ import Testing
         #expect(run.left == ["each refused: no node matched 'front'; if that is expected, add when: size(front) > 0"])
     }
 
+    @Test func `another name for such a selector refuses the loop too`() throws {
+        let text = Self.text(over: "chosen").replacing("steps:\n", with: "steps:\n  - set: { chosen: front }\n")
+        var run = try Transcript(text)
+        try run.start()
+        #expect(run.left.last?.hasPrefix("each refused: no node matched 'front'") == true)
+    }
+
     @Test func `a caller reports the empty loop of a called runbook once`() throws {
         let caller =
             "runbook: a\nreport_to: [oncall]\nsteps: [{ call: { runbook: patch } }, { call: { runbook: patch } }]"

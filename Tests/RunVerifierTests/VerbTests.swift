@@ -11,6 +11,15 @@ import Testing
 
 // The verifier models every verb. Each test uses a runbook in which the verb matters, with and without its safeguard.
 @Suite struct VerbTests {
+    @Test func `a run that would be refused before its start is not explored`() throws {
+        let text = Prover.runbook(
+            "  - run: { local: true, command: [touch, '/srv/${{ parameters.name }}/ready'], effect: changes }",
+            head: "parameters: { name: { type: string, default: '' } }"
+        )
+        let refusal = #expect(throws: Verification.Refusal.self) { try Prover().report(on: text) }
+        #expect(refusal?.message.contains("leaves a segment of the path") == true)
+    }
+
     @Test func `branches run at the same time in every order`() throws {
         let text = Prover.runbook(
             """

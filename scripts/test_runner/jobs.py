@@ -17,6 +17,8 @@ from .times import Times
 TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 3600
 # The seconds of silence after which the running jobs are named.
 PROGRESS_INTERVAL = 60
+# A search gets about a sixth of the CPU time of another job that competes with it.
+SEARCH_NICENESS = 8
 
 
 @dataclass
@@ -66,6 +68,14 @@ class RunningJob:
             self.process = subprocess.Popen(
                 job.command(self.log), stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
             )
+        if plan.is_search(job.suites):
+            self.lower_priority()
+
+    def lower_priority(self) -> None:
+        # Linux may share the cores among sessions first, and then only the session's own value counts.
+        with contextlib.suppress(OSError):
+            os.setpriority(os.PRIO_PGRP, self.process.pid, SEARCH_NICENESS)
+            Path(f"/proc/{self.process.pid}/autogroup").write_text(str(SEARCH_NICENESS))
 
     @property
     def seconds(self) -> float:

@@ -19,6 +19,8 @@ QUICK_TARGETS = """
 
 # No other job runs beside these. PostgreSQL needs much of a core to store the largest record within a write's limit.
 EXCLUSIVE_SUITES = {"StoreTests.AppendTests"}
+# These search in virtual time. They yield the cores to the other tests, whose servers have real timeouts.
+SEARCH_TARGETS = ["DaemonSimulationTests", "RunVerifierTests", "RunbookTestingTests"]
 # The suites inside each of these share a server that is slow to start, so they count as one suite.
 UNDIVIDED_SUITES = {"KubernetesTests.OnKubernetes"}
 # Short suites share a process and its servers, up to this many seconds.
@@ -72,3 +74,7 @@ def pack(seconds: dict[str, float]) -> list[list[str]]:
 
 def is_exclusive(suites: Iterable[str]) -> bool:
     return not EXCLUSIVE_SUITES.isdisjoint(suites)
+
+
+def is_search(suites: Iterable[str]) -> bool:
+    return all(any(is_within(suite, target) for target in SEARCH_TARGETS) for suite in suites)

@@ -226,7 +226,8 @@ extension Simulation {
             self.note(.note, step: key, target: target, "waiting: \(reason)")
         case .paused(let report) where report.occasion == .began: self.answer(report)
         case .waiting: break
-        case .warning(_, let text), .slow(_, let text, _): self.note(.note, "warning: \(text)", isDetail: false)
+        case .warning(_, let text): self.note(.note, "warning: \(text)", isDetail: false)
+        case .slow(_, let text, let severity): self.note(.note, "\(severity.rawValue): \(text)", isDetail: false)
         case .halted(let key, let reason):
             let rest = self.unseen(reason)
             self.note(.note, step: key, "stopping early: \(reason)", shown: "stopping early\(rest)")
