@@ -29,7 +29,7 @@ import Testing
         let plan = try SimulationFixture.plan(
             text: """
                 runbook: tidy
-                parameters: { files: { type: strings, default: [] } }
+                parameters: { files: { type: list, default: [] } }
                 steps:
                   - { id: remove, run: { local: true, command: [rm, --, "${{ ...parameters.files }}"], effect: changes } }
                 """

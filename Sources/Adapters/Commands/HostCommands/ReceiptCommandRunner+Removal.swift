@@ -4,6 +4,7 @@
 import CommandReceipts
 package import RunActions
 package import RunPlan
+import RunVocabulary
 
 extension ReceiptCommandRunner {
     /// Removes the output of a command that has ended from its receipt, and returns whether the host has confirmed that.
