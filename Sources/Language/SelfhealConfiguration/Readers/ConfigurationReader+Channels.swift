@@ -521,7 +521,7 @@ private struct MailServer {
         }
         self.scheme = scheme
         self.text = text
-        self.isOnThisMachine = Self.isOnThisMachine(String(bare))
+        self.isOnThisMachine = bare.isLoopbackHost
     }
 
     /// Chooses the scheme by port.
