@@ -129,5 +129,5 @@ def configuration(cluster: Cluster) -> dict[str, object]:
         password.write_text(PASSWORD)
         settings["command_config"] = COMMAND_CONFIG
         login = {"mechanism": "PLAIN", "user": "selfheal", "password": f"${{file:{password}}}"}
-        sections["kafka"] = {"sasl": {**login, "allow_unencrypted": True}, "controllers": {}}
+        sections["kafka"] = {"sasl": login | {"allow_unencrypted": True}, "controllers": {}}
     return sections
