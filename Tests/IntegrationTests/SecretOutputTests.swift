@@ -94,8 +94,7 @@ struct SecretOutputTests {
 
     @Test func `a run that is killed at every step installs its one secret`() async throws {
         let rotation = try Rotation()
-        try rotation.write("crashes/.keep")
-        let crashes = ["SELFHEAL_CRASH_AT_EVERY_STEP": "\(rotation.project.directory)/crashes"]
+        let crashes = ["SELFHEAL_CRASH_AT_EVERY_STEP": rotation.project.directory]
         var outcome = try await rotation.run("run", "rotate.yaml", environment: crashes)
         var deaths = 0
         while outcome.status != 0, deaths < 10 {
@@ -128,7 +127,7 @@ struct SecretOutputTests {
         let key = try #require(rotation.lines("store/audit-signing.key").first)
         try rotation.remove("store/audit-signing.key")
         let lost = try await rotation.run("retry", try await rotation.lastRun(), "--yes")
-        #expect(lost.status == 1 && lost.output.contains("audit-signing.key"), "\(lost)")
+        #expect(lost.status == 1 && lost.complaint.contains("audit-signing.key"), "\(lost)")
         #expect(rotation.lines("used").isEmpty)
 
         try rotation.write("store/audit-signing.key", key + "\n")
