@@ -95,13 +95,14 @@ struct SecretOutputTests {
     @Test func `a run that is killed at every step installs its one secret`() async throws {
         let rotation = try Rotation()
         let crashes = ["SELFHEAL_CRASH_AT_EVERY_STEP": rotation.project.directory]
-        var outcome = try await rotation.run("run", "rotate.yaml", environment: crashes)
+        try await rotation.run("run", "rotate.yaml", environment: crashes)
         var deaths = 0
-        while outcome.status != 0, deaths < 10 {
+        while try await !rotation.run("runs", "--format", "json").output.contains("succeeded") {
             deaths += 1
-            outcome = try await rotation.run("resume", environment: crashes)
+            try #require(deaths < 10)
+            try await rotation.run("resume", environment: crashes)
         }
-        #expect(outcome.status == 0 && deaths >= 3, "\(outcome)")
+        #expect(deaths >= 3)
         #expect(rotation.lines("made").count == 1 && rotation.lines("used") == rotation.lines("made"))
         #expect(try await rotation.leaks() == [])
     }
