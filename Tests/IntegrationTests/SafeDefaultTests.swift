@@ -42,6 +42,10 @@ extension IntegrationTests {
                 let preview = try await project.run("run", "job.yaml", "--dry-run", "--format", format)
                 #expect(preview.output.contains("-password = ***") && !"\(preview)".contains("hidden-"), "\(preview)")
             }
+            for format in ["text", "json"] {
+                let plan = try await project.run("plan", "job.yaml", "--format", format)
+                #expect(plan.output.contains("token=***") && !"\(plan)".contains("hidden-"), "\(plan)")
+            }
         }
 
         @Test func `a store in a checkout of git-sync is refused, unless its loss is declared`() async throws {
@@ -57,7 +61,7 @@ extension IntegrationTests {
                 for words in [["config", "check"], ["freeze", "--because", "a test"]] {
                     let outcome = try await Selfheal.run(words + ["--config", path])
                     #expect((outcome.status != 0) == isRefused, "\(outcome)")
-                    #expect(outcome.complaint.contains("ephemeral") == isRefused, "\(outcome)")
+                    #expect((outcome.output + outcome.complaint).contains("ephemeral") == isRefused, "\(outcome)")
                 }
                 #expect(FileManager.default.fileExists(atPath: "\(checkout)/.selfheal") != isRefused)
             }

@@ -8,7 +8,8 @@ import Testing
     @Test(arguments: [
         ("user=a password=p&é;1 db=x", "user=a password=*** db=x"),
         ("PGPASSWORD='two words' psql", "PGPASSWORD='***' psql"),
-        (#"{"jaas":"password=\"p\";"}"#, #"{"jaas":"password=\"***\";"}"#),
+        (#"{"line":"password=\"p\";"}"#, #"{"line":"password=\"***\";"}"#),
+        (#"{"jaas":"password=\"p\";","user":"a"}"#, #"{"jaas":"***","user":"a"}"#),
         ("amqp://app:p@ss@mq:5672/v failed", "amqp://app:***@mq:5672/v failed"),
         ("https://token@git/x", "https://***@git/x"),
         ("http://web:80/a@b password= password=<secret> ://", "http://web:80/a@b password= password=<secret> ://"),

@@ -53,6 +53,10 @@ import Testing
         #expect(part.diagnostics.map(\.code.number) == [567])
     }
 
+    @Test func `a second line is an error also for a command that sends no notifications`() {
+        #expect(Self.load("https://h/x\nmore", reading: true).diagnostics.map(\.code.number) == [567])
+    }
+
     @Test func `a command that sends no notifications loads without the channel`() {
         let loaded = Self.load(nil, reading: true)
         #expect(loaded.diagnostics == [])

@@ -77,7 +77,12 @@ extension ArraySlice<UInt8> {
         guard let quote = start.first, "\"'".utf8.contains(quote) else {
             return nil
         }
-        let value = start.dropFirst().prefix { $0 != quote && $0 != UInt8(ascii: "\n") }
+        // Between plain quotes, an escaped one is part of the value.
+        var isEscaped = false
+        let value = start.dropFirst().prefix { byte in
+            defer { isEscaped = !isEscaped && byte == UInt8(ascii: "\\") && start.count == self.count }
+            return (byte != quote || isEscaped) && byte != UInt8(ascii: "\n")
+        }
         return value.dropLast(value.last == UInt8(ascii: "\\") ? 1 : 0).indices
     }
 

@@ -184,22 +184,26 @@ extension PlanCommand {
 
 extension Action.Command {
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
-        let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
+        func masked(_ text: String) -> JSON { .string(text.maskingCredentials) }
+        let environment = setting.environment.map { variable in
+            let assignment = "\(variable.name)=\(variable.value)".maskingCredentials
+            return JSONMember(variable.name, .string(String(assignment.trimmingPrefix("\(variable.name)="))))
+        }
         let script = setting.scriptFile.map { file -> JSON in
             [
-                "path": .string(file.path), "args": .array(file.arguments.map(JSON.string)),
-                "files": .object(file.neighbours.map { JSONMember($0.path, .string($0.text)) }),
+                "path": .string(file.path), "args": .array(file.arguments.map(masked)),
+                "files": .object(file.neighbours.map { JSONMember($0.path, masked($0.text)) }),
             ]
         }
         return [
-            JSONMember("command", .string(setting.file?.summary ?? self.text)),
+            JSONMember("command", masked(setting.file?.summary ?? self.text)),
             setting.become.map { JSONMember("become", .string($0.user)) },
             setting.toolSite.map { JSONMember("uses", .string($0.summary)) },
             setting.toolSite.map { JSONMember("local", .bool($0.isLocal)) },
             setting.file?.mode.map { JSONMember("mode", .string($0)) },
             setting.directory.map { JSONMember("cwd", .string($0)) },
             environment.isEmpty ? nil : JSONMember("env", .object(environment)),
-            setting.input.map { JSONMember("stdin", .string($0.value)) },
+            setting.input.map { JSONMember("stdin", masked($0.value)) },
             script.map { JSONMember("script_file", $0) },
         ].compactMap { $0 }
     }

@@ -54,7 +54,8 @@ struct Serve: AsyncParsableCommand {
     /// Warns if the store lies behind a symbolic link that a deployment may point elsewhere, as git-sync does.
     private static func warnOfStore(of configuration: SelfhealConfiguration, behindLink directory: String) {
         var status = stat()
-        guard configuration.storePostgres == nil, lstat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFLNK,
+        guard configuration.storePostgres == nil, !configuration.isStoreEphemeral, lstat(directory, &status) == 0,
+            status.st_mode & S_IFMT == S_IFLNK,
             [directory, directory.absolutePath].contains(where: { configuration.storeDirectory.hasPrefix("\($0)/") })
         else {
             return

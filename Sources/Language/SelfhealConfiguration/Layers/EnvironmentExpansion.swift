@@ -310,6 +310,7 @@ struct EnvironmentExpansion {
             self.secretFiles.append(path)
         }
         let problem: String
+        var isMissing = true
         switch self.read(path) {
         case .failure(let unreadable): problem = unreadable.reason
         case .success(let bytes):
@@ -322,9 +323,13 @@ struct EnvironmentExpansion {
                 problem = "it is empty"
             } catch {
                 problem = error.reason
+                // A second line is a mistake that stops the daemon, so no check may pass over it.
+                isMissing = (try? SecretFile.text(of: bytes, .anyLines))?.allSatisfy(\.isWhitespace) ?? true
             }
         }
-        self.missing[scalar, default: []].append("file:\(path)")
+        if isMissing {
+            self.missing[scalar, default: []].append("file:\(path)")
+        }
         self.diagnostics.append(.unreadableSecret(path, problem, at: place()))
         return nil
     }
