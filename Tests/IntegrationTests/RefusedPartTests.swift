@@ -175,6 +175,8 @@ import Testing
         let token = "a-token-for-the-scraper"
         try await Self.expectPage(["selfheal.yaml, line 4", "allow_plain_http: true", "metrics: { token"], on: pager) {
             #expect(try await statuses() == [200, 503, 503])
+            #expect(try await project.run("freeze", "--reason", "a test").status == 0)
+            #expect(try await project.run("unfreeze").status == 0)
             let text = Self.configuration(pager, listener("allow_plain_http: true, metrics: { token: \(token) }"))
             _ = try Selfheal.write(text, "selfheal.yaml", in: project.directory)
         }

@@ -182,10 +182,12 @@ struct ConfigurationOption: ParsableArguments {
 }
 
 extension LoadedConfiguration {
-    /// The configuration if it lacks only values, and a running engine decides with its own.
+    /// The configuration if it lacks only values or has only refused parts, and a running engine decides with its own.
     fileprivate var besideEngine: SelfhealConfiguration? {
         guard let partial = self.partial,
-            self.diagnostics.allSatisfy({ $0.severity != .error || self.isAboutMissingValue($0) }),
+            self.diagnostics.allSatisfy({
+                $0.severity != .error || self.isAboutMissingValue($0) || self.part(refusedBy: $0) != nil
+            }),
             StoreState(configuration: partial).engine != nil
         else {
             return nil
