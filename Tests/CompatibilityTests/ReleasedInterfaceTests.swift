@@ -122,6 +122,10 @@ import Testing
                 }
             }
         }
+        // These rows give a required parameter an empty text, with which no run starts any more.
+        for name in ["ansible.test", "awx_job.test"] {
+            try upgrade(name) { $0.replacing(/(?m)^.*parameters: \{ nodes: "" \}.*\n/, with: "") }
+        }
         let outcome = try await Selfheal.run(command, directory)
         #expect(outcome.status == 0, "\(outcome.output.suffix(3_000))\(outcome.complaint.suffix(3_000))")
     }
