@@ -21,8 +21,8 @@ steps:
       targets: primary
       expect_targets: 1
       script: |
-        password=$(openssl rand -hex 24)
-        echo "password=$password"
+        NEW=$(openssl rand -hex 24)
+        echo "password=$NEW"
       effect: reads
     outputs:
       password: { type: secret }
