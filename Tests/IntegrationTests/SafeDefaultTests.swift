@@ -48,6 +48,38 @@ extension IntegrationTests {
             }
         }
 
+        @Test func `a secret that one cluster supplies cannot be passed as plain text in another`() async throws {
+            let project = try Project([
+                "selfheal.yaml": """
+                cluster: { name: site }
+                clusters:
+                  one: { nodes: [{ name: a, host: 127.0.0.1 }], defaults: { job: { api_token: supplied } } }
+                  two: { nodes: [{ name: b, host: 127.0.0.2 }] }
+                """,
+                "job.yaml": """
+                runbook: job
+                parameters: { api_token: { type: string } }
+                steps: [{ run: { local: true, command: [cat], stdin: "${{ parameters.api_token }}", effect: changes } }]
+                """,
+            ])
+            let plain = try await project.run("run", "job.yaml", "--cluster", "two", "--param", "api_token=hidden-1")
+            #expect(plain.status != 0 && plain.complaint.contains("would be stored as plain text"), "\(plain)")
+            #expect(try await project.run("run", "job.yaml", "--cluster", "one").status == 0)
+        }
+
+        @Test func `a retry's preview masks credentials`() async throws {
+            let project = try Project([
+                "selfheal.yaml": "cluster: {}",
+                "job.yaml": """
+                runbook: job
+                steps: [{ run: { local: true, command: ["false", "https://ada:hidden-1@db/"], effect: changes } }]
+                """,
+            ])
+            let run = String(try await project.run("run", "job.yaml").output.prefix { $0 != " " })
+            let preview = try await project.run("retry", run, "--dry-run")
+            #expect("\(preview)".contains("ada:***@db") && !"\(preview)".contains("hidden-"), "\(preview)")
+        }
+
         @Test func `a store in a checkout of git-sync is refused, unless its loss is declared`() async throws {
             let project = try Project([:])
             let checkout = "\(project.directory)/.worktrees/\(String(repeating: "a", count: 40))"

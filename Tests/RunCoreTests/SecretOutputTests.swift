@@ -79,6 +79,15 @@ import Testing
         #expect(try run.retry(from: "new").acts.map(\.summary) == ["new"])
     }
 
+    @Test(arguments: [("changes", false), ("reads", true)])
+    func `a change that timed out is not repeated for a second secret`(effect: String, isRepeated: Bool) throws {
+        var run = try Transcript(Self.text(effect: effect, "retry: { attempts: 3 }"))
+        try run.start()
+        try run.execute(.timedOut)
+        #expect((run.finish?.reason.contains("may have made its secret") == true) == !isRepeated)
+        #expect((run.finish == nil) == isRepeated)
+    }
+
     @Test func `a step that is settled without its output stops the run`() throws {
         var run = try Transcript(Self.text(effect: "changes"))
         try run.start()

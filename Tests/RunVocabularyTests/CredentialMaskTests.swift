@@ -16,6 +16,7 @@ import Testing
         ("GET /?api_token=abc failed; token_count=3", "GET /?api_token=*** failed; token_count=3"),
         ("-db.password = abc\n+  secret_key: abc # new", "-db.password = ***\n+  secret_key: *** # new"),
         (#"{"user": "a", "apiKey": "b c", "token": 5}"#, #"{"user": "a", "apiKey": "***", "token": 5}"#),
+        ("/?api_key=abc&mode=force password=a&b", "/?api_key=***&mode=force password=***"),
         ("password=$ecret1 pass=$2a$10", "password=*** pass=***"),
     ])
     func `passwords and the credentials of URLs are masked`(text: String, masked: String) {
@@ -24,10 +25,23 @@ import Testing
 
     @Test(arguments: [
         "passwd: user unknown", "cannot read the token: denied", "token == 'a'", "use_token=true key_file=/etc/a",
+        "token=$t;reboot", "PASS=0;FAIL=0;touch /x",
         #"PGPASSWORD="$DB_PASSWORD" TOKEN=$(issue) PASS=${{ parameters.pass }} SECRET=<secret:SHOP_SECRET>"#,
     ])
     func `sentences, references and code are kept`(text: String) {
         #expect(text.maskingCredentials == text)
+    }
+
+    @Test func `the whole value of a secret variable is masked`() {
+        #expect("two words".maskingCredentials(asValueOf: "DB_PASSWORD") == "***")
+        #expect("<secret>".maskingCredentials(asValueOf: "DB_PASSWORD") == "<secret>")
+        #expect("pg://u:p@db".maskingCredentials(asValueOf: "DB") == "pg://u:***@db")
+    }
+
+    @Test func `the last words tell a secret from a position in a list`() {
+        #expect(
+            ["db_password_prod", "next_page_token", "first_pass"].filter(SecretNames.isSecret) == ["db_password_prod"]
+        )
     }
 
     @Test func `a name that only resembles a secret's is none`() {

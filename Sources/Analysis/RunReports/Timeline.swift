@@ -231,7 +231,7 @@ package struct Timeline: Sendable {
                 + "\(left.rounded))"
             let message = self.showsScope ? gate.message : gate.question
             let scope = message == gate.message ? [] : ["For all that it covers: selfheal show \(self.run)"]
-            let texts = [head] + message.split(separator: "\n").map { "  \($0)" }
+            let texts = [head] + message.maskingCredentials.split(separator: "\n").map { "  \($0)" }
             return texts.map { Line(at: at, weight: .main, text: $0) }
                 + (scope + [how]).map { Line(at: at, weight: .main, text: $0).onPages() }
         case .notify(let notice):

@@ -13,7 +13,11 @@ package enum SecretNames {
         "heartbeaturl", "encryptionkey", "masterkey",
     ]
     /// Last words that only say which of several values is meant, as in `password_new`.
-    private static let qualifiers: Set<String> = ["old", "new", "current", "previous", "next", "value"]
+    private static let qualifiers: Set<String> = [
+        "old", "new", "current", "previous", "next", "value", "prod", "production", "staging",
+    ]
+    /// Endings that only resemble those of secrets.
+    private static let harmlessEndings = ["pagetoken", "continuationtoken", "fencingtoken", "firstpass", "secondpass"]
     /// Last words that mean a secret only in a query, in a header, or for a value from the environment.
     private static let likelyWords: Set<String> = ["key", "auth", "sig", "signature", "hook", "login", "session"]
     /// Last words of names whose values are not secret, as in `password_file`.
@@ -39,10 +43,13 @@ package enum SecretNames {
         var words = self.words(of: name)
         if self.qualifiers.contains(words.last ?? "") { words.removeLast() }
         let joined = words.joined()
+        guard !self.harmlessEndings.contains(where: joined.hasSuffix) else {
+            return false
+        }
         return ["pass", "pw"].contains(words.last ?? "") || self.secretEndings.contains { joined.hasSuffix($0) }
     }
 
-    /// Also accepts ambiguous names, such as `key` and `TOKEN_PROD`.
+    /// Also accepts ambiguous names, such as `key` and `TOKEN_EU`.
     package static func isLikelySecret(_ name: String) -> Bool {
         let words = self.words(of: name)
         guard let last = words.last else {

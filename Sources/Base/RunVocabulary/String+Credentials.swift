@@ -21,6 +21,12 @@ extension String {
         }
         return copied == 0 ? self : String(decoding: masked + bytes[copied...], as: UTF8.self)
     }
+
+    /// Returns `***` for the whole value of a variable with a secret's name, and otherwise ``maskingCredentials``.
+    package func maskingCredentials(asValueOf name: String) -> String {
+        SecretNames.isSecret(name) && !self.isEmpty && !ArraySlice(self.utf8).revealsNothing
+            ? "***" : self.maskingCredentials
+    }
 }
 
 extension ArraySlice<UInt8> {
@@ -36,11 +42,12 @@ extension ArraySlice<UInt8> {
         if self[index] == UInt8(ascii: "=") {
             // In `password= user=a`, the password is empty.
             let head = before.droppingLast(" \t")
-            guard head.beforeSecretName != nil, head.count == before.count || rest.first != UInt8(ascii: "=") else {
+            guard let lead = head.beforeSecretName, head.count == before.count || rest.first != UInt8(ascii: "=") else {
                 return nil
             }
             let value = head.count == before.count ? rest : rest.dropping(" \t")
-            return value.quotedValue ?? value.word.indices
+            let isInQuery = lead.last.map("?&".utf8.contains) == true
+            return value.quotedValue ?? value.word.prefix { !isInQuery || $0 != UInt8(ascii: "&") }.indices
         }
         if rest.starts(with: "//".utf8) {
             return rest.dropFirst(2).userInfo
@@ -96,11 +103,14 @@ extension ArraySlice<UInt8> {
 
     /// Whether a value is a switch, a placeholder, or the code that fetches the secret, which an approver must see.
     fileprivate var revealsNothing: Bool {
-        let name = self.dropFirst().prefix { $0.isInName && $0 < UInt8(ascii: "a") }
+        // A name has capitals and digits, or else only small letters, unlike a password such as `$ecret1`.
+        let name = self.dropFirst().prefix(while: \.isInName)
+        let isName = name.allSatisfy { $0 < UInt8(ascii: "a") } || name.allSatisfy { $0 >= UInt8(ascii: "_") }
         let isVariable =
-            self.first == UInt8(ascii: "$") && name.first ?? 0 > UInt8(ascii: "9")
+            self.first == UInt8(ascii: "$") && isName && name.first ?? 0 > UInt8(ascii: "9")
             && self.dropFirst(1 + name.count).first.map(";&|)'".utf8.contains) ?? true
-        return isVariable || ["<secret", "<known", "${", "$("].contains { self.starts(with: $0.utf8) }
+        let isCounter = self.starts(with: "0;".utf8)
+        return isVariable || isCounter || ["<secret", "<known", "${", "$("].contains { self.starts(with: $0.utf8) }
             || ["true", "false", "|", ">"].contains { self.elementsEqual($0.utf8) }
     }
 

@@ -120,6 +120,18 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         self.ending = ending
     }
 
+    /// Masks the credentials in all texts that can quote a value.
+    package mutating func maskCredentials() {
+        for list in [\Self.skipped, \.checked, \.sent, \.laterChanges, \.difference] {
+            self[keyPath: list] = self[keyPath: list].map(\.maskingCredentials)
+        }
+        self.ending = self.ending.maskingCredentials
+        self.irreversible = self.irreversible?.map(\.maskingCredentials)
+        if let text = self.question?.text {
+            self.question?.text = text.maskingCredentials
+        }
+    }
+
     package var lines: [String] {
         let sections = [
             ("Skipped, because it is done:", self.skipped),

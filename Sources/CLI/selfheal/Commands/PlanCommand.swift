@@ -186,8 +186,8 @@ extension Action.Command {
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
         func masked(_ text: String) -> JSON { .string(text.maskingCredentials) }
         let environment = setting.environment.map { variable in
-            let assignment = "\(variable.name)=\(variable.value)".maskingCredentials
-            return JSONMember(variable.name, .string(String(assignment.trimmingPrefix("\(variable.name)="))))
+            let value = variable.value.maskingCredentials(asValueOf: variable.name)
+            return JSONMember(variable.name, .string(value))
         }
         let script = setting.scriptFile.map { file -> JSON in
             [

@@ -32,7 +32,7 @@ extension Gate {
     ///
     /// `request` is a text of the run's ``RequestSummary``. It precedes the scope, which can be long.
     package func briefing(request: String?) -> String {
-        let parts = [self.question, request ?? "", self.forecast == nil ? self.scopeText : ""]
+        let parts = [self.question.maskingCredentials, request ?? "", self.forecast == nil ? self.scopeText : ""]
         let lines = parts.flatMap { $0.split(whereSeparator: \.isNewline) }
         // The message can state a risk to data, so its words must arrive unchanged.
         return Briefing(

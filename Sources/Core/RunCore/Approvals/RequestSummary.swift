@@ -139,6 +139,6 @@ package struct RequestSummary: Hashable, Sendable {
 extension RequestSummary.Parameter {
     /// Quotes the value and keeps it on one line, so that it cannot pass for another parameter or sentence.
     fileprivate func text(showing value: String) -> String {
-        "\(self.name)=\(ShellWords.quote(value.printable))"
+        "\(self.name)=\(ShellWords.quote(value.maskingCredentials.printable))"
     }
 }

@@ -37,6 +37,14 @@ extension TargetCommandMachine {
             + "To make a new one, retry with --from \(step.key.stepName)"
     }
 
+    /// Whether a change that makes a secret was killed, so that the secret may be in use although it was never received.
+    func mayHaveMadeUnseenSecret(_ step: StepMachine) -> Bool {
+        switch self.report?.value.ending {
+        case .timedOut?, .signalled?: step.planned.state.makesSecret && step.planned.acting?.effect.isMutating == true
+        default: false
+        }
+    }
+
     /// Returns the response to a request as expressions see it.
     private func answer(of step: String) -> CELValue {
         let isAnswered: Bool

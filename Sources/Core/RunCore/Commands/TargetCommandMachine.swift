@@ -569,6 +569,10 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard let repeating = step.planned.acting?.repeating else {
             return
         }
+        if !self.isStopping, self.mayHaveMadeUnseenSecret(step) {
+            let warning = "It may have made its secret already, and a retry makes another one"
+            return self.finish(outcome, reason: "\(reason). \(warning)", step, &context)
+        }
         guard
             !self.isStopping, repeating != .never,
             let retry = step.planned.state.retry, self.attempt - self.unsent < retry.attempts

@@ -4,9 +4,14 @@
 import RunVocabulary
 
 extension PlanParameter {
+    /// Whether it is a text with the name of a secret, whose value would be stored as it is.
+    package var isPlainSecret: Bool {
+        (self.kind == .string || self.kind == .list) && SecretNames.isSecret(self.name)
+    }
+
     /// Returns the reason why a fixed parameter cannot have another value.
     package func refusalToOverride(in runbook: String) -> String {
-        guard !SecretNames.isSecret(self.name) || !ReferenceText.occurs(in: self.defaultValue?.text ?? "") else {
+        guard !self.isPlainSecret else {
             return "the configuration supplies the parameter '\(self.name)' of '\(runbook)' as a secret, and another "
                 + "value would be stored as plain text; change it there, or declare it with 'type: secret'"
         }

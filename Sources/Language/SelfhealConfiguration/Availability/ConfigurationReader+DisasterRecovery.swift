@@ -49,14 +49,13 @@ extension ConfigurationReader {
             if storage.flag("encryption") {
                 settings.keyFile = file.map { self.directories.resolve($0) }
                 if file == nil {
-                    let help = "add 'key_file: PATH' with the output of 'openssl rand -hex 32', or 'encryption: false'"
                     let span = storage.keySpan("encryption") ?? key.span
                     self.additions.add(
                         "disaster_recovery.backup.storage.key_file",
                         "backup.key",
                         comment: "create it with 'openssl rand -hex 32'"
                     )
-                    self.sink.report(.lacking("'key_file'", for: Spanned("encryption", at: span), help: help))
+                    self.sink.report(.backupWithoutKey(at: span))
                 }
             } else if let file {
                 let help = "remove 'encryption: false' or 'key_file'"

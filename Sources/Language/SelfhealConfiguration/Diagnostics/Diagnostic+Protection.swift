@@ -62,6 +62,15 @@ extension Diagnostic {
         self.error(581, "the password would be sent to Redis unencrypted", at: span, help: ProbeDescriptor.redisTLSHelp)
     }
 
+    static func backupWithoutKey(at span: SourceSpan) -> Self {
+        self.error(
+            584,
+            "scheduled backups are encrypted, so their storage needs a 'key_file'",
+            at: span,
+            help: "add 'key_file: PATH' with the output of 'openssl rand -hex 32', or 'encryption: false'"
+        )
+    }
+
     static func storeWithoutAuthority(at span: SourceSpan) -> Self {
         Self(
             code: Code(549),

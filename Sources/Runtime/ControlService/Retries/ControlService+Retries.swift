@@ -133,6 +133,7 @@ extension ControlService {
             preview.difference.isEmpty
             ? nil : ContentDigest(of: (preview.difference.joined() + current.source).utf8).short
         preview.storedFrom = runbook == nil && loaded == nil && !binding.plan.isAdHoc ? binding.plan.source : nil
+        preview.maskCredentials()
         return PreparedRetry(preview: preview, order: order, work: work)
     }
 

@@ -51,7 +51,7 @@ struct GateView: Sendable {
             var detail = GateDetail(
                 step: gate.step.text,
                 title: gate.title,
-                message: gate.message,
+                message: gate.message.maskingCredentials,
                 digest: gate.digest,
                 approvers: gate.from.map(\.text),
                 needed: gate.needed,
@@ -69,9 +69,9 @@ struct GateView: Sendable {
             // The daemon writes the question of a start, with texts from hosts and alerts in it.
             let template =
                 isStart || gate.kind == .failure ? nil : asking.flatMap { plan[$0.state].action.gate?.message }
-            detail.question = MessagePart.parts(of: asking?.text ?? gate.message, from: template)
+            detail.question = MessagePart.parts(of: (asking?.text ?? gate.message).maskingCredentials, from: template)
             (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
-            (detail.forecast, detail.preview) = (gate.forecast, self.previews.previews[gate.step])
+            (detail.forecast, detail.preview) = (gate.forecast?.maskingCredentials, self.previews.previews[gate.step])
 
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)

@@ -55,10 +55,24 @@ package struct ResolvedPlan: Sendable {
                 diagnostics += found.filter { !diagnostics.contains($0) }
             }
         }
+        Self.fixSecretsOfOtherClusters(configuration, in: &settled)
         Self.applyDefaultChannels(configuration.watch.channels, to: &settled)
         configuration.names.apply(to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
+    }
+
+    /// Refuses a plain value for a parameter with a secret's name, which is accepted only because some cluster supplies it.
+    private static func fixSecretsOfOtherClusters(_ configuration: SelfhealConfiguration, in plan: inout Plan) {
+        guard configuration.differsByCluster else {
+            return
+        }
+        let supplied = configuration.perCluster.flatMap { $0.defaults + $0.fixedParameters }
+            .filter { $0.runbook.value == plan.runbook }.map(\.name.value)
+        for (index, parameter) in plan.parameters.enumerated()
+        where parameter.isPlainSecret && supplied.contains(parameter.name) {
+            plan.parameters[index].isFixed = true
+        }
     }
 
     /// Sends the requests of gates and questions without `channels` to `watch.channels`.
