@@ -39,6 +39,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var storeGroup: String?
     /// The URL of the PostgreSQL database that replaces the SQLite file, if any.
     package var storePostgres: Secret<String>?
+    /// The values that a partial configuration lacks, and that its daemon may have.
+    package var unreadValues: Set<UnreadValue> = []
     /// Whether the site accepts that the store's directory is deleted with a checkout or a pod.
     package var isStoreEphemeral = false
     /// Whether a promotion that cannot be detected is known to lose no commits.
@@ -217,6 +219,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         }
         if loaded.diagnostics.hasErrors, Self.isStoreCertain(tree, layers.diagnostics, loaded.diagnostics) {
             loaded.partial = configuration
+            loaded.partial?.unreadValues = UnreadValue.all(in: tree, broken: expansion.broken)
             if let url = tree.pair("store")?.value.pair("postgres"), url.hasError(in: loaded.diagnostics) {
                 // The control socket can still be used. An empty URL keeps commands from opening SQLite instead.
                 loaded.partial?.storePostgres = Secret("")

@@ -18,7 +18,8 @@ extension RunbookFile {
             guard case .plainSecret(let name, let runbook)? = diagnostic.cause else {
                 return false
             }
-            return clusters.contains { $0.supplies(name, parameterOf: runbook) }
+            return configuration.unreadValues.contains(UnreadValue(name, parameterOf: runbook))
+                || clusters.contains { $0.supplies(name, parameterOf: runbook) }
         }
         file.plan = file.diagnostics.hasErrors ? nil : file.plan
         return file
