@@ -40,7 +40,7 @@ struct FileStepTests {
                   - { when: steps.config.outputs.changed, run: { targets: web, service: web, do: restart } }
                 """
             let dry = try await Self.run(steps, host, "--dry-run", "--expressions")
-            let diff = "@@ -1,3 +1,3 @@\n a\n-password=ancient\n-z\n+$HOME 'é'\n+z\n\\ No newline at end of file\n"
+            let diff = "@@ -1,3 +1,3 @@\n a\n-password=***\n-z\n+$HOME 'é'\n+z\n\\ No newline at end of file\n"
             #expect(dry.output.contains("write \(host.directory)/etc/x") && dry.output.contains(diff), "\(dry)")
             #expect(host.text(of: "etc/x") == "a\npassword=ancient\nz\n")
             let plan = try await host.project.run("plan", "write.yaml")
