@@ -67,7 +67,7 @@ package struct AuditKeys: Hashable, Sendable {
         let keys = try Self.read(path).map { seed in
             let key = HKDF<SHA256>.deriveKey(
                 inputKeyMaterial: SymmetricKey(data: seed.reveal()),
-                info: Array("selfheal secret outputs".utf8),
+                info: Array("selfheal-secret-outputs".utf8),
                 outputByteCount: Self.keyBytes
             )
             return Secret(key.withUnsafeBytes { Array($0) })
