@@ -117,7 +117,7 @@ import Testing
 
     @Test func `a probe's password stays a reference in monitors, and only there`() throws {
         let text = """
-            cluster: { nodes: [{ host: a, port: 6379, monitors: [{ redis: { password: '${UNSET}' } }] }] }
+            cluster: { nodes: [{ host: a, port: 6379, monitors: [{ redis: { password: '${UNSET}', tls: always } }] }] }
             defaults: { redis: { password: '${MISSING}' } }
             """
         let missing = Loaded(text).diagnostics.map(\.message)

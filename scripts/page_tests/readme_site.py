@@ -24,7 +24,7 @@ fi
 
 
 def install(story: Story) -> Shop:
-    """Writes the README's files. Only the addresses, the login, the key's file and the delays are replaced."""
+    """Writes the README's files. Only the addresses, the login, the key's file, the delays and the metrics differ."""
     shop = Shop(story)
     story.write("bin/sudo", SUDO).chmod(0o755)
     story.write("bin/systemctl", SYSTEMCTL).chmod(0o755)
@@ -35,7 +35,8 @@ def install(story: Story) -> Shop:
     user = pwd.getpwuid(os.geteuid()).pw_name
     site["ssh"] |= {"user": user, "port": 2222, "identity_file": "id"}
     site["people"][0]["unix_user"] = user
-    site["http"]["listen"] = f"127.0.0.1:{story.port}"
+    # The story counts the daemon's probes in its metrics.
+    site["http"] |= {"listen": f"127.0.0.1:{story.port}", "metrics": {"enabled": True}, "allow_anonymous": ["metrics"]}
     story.write("selfheal.yaml", site | {"monitoring": {"interval": "1s"}})
     story.environment["SMS_GATEWAY"] = f"{story.phone.url}/sms"
     return shop
