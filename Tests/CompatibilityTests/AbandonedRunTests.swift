@@ -21,6 +21,12 @@ import Testing
             .filter { $0["severity"]?.stringValue == "critical" }.compactMap { $0["message"]?.stringValue }
     }
 
+    /// Whether the run has an open problem; that of an undelivered notification may also mention the run.
+    private static func hasProblem(_ run: String, in fixture: ReleasedStore) async throws -> Bool {
+        let status = try JSON(parsing: try await fixture.start(["status", "--format", "json"]).end().output)
+        return try #require(status["problems"]?.arrayValue).contains { $0["run"]?.stringValue == run }
+    }
+
     @Test(arguments: [
         (ReleasedStore.Release.third, "mid_rollback", nil, "not cleaned up: 'silence'; not undone: 'stop'"),
         (.fourth, "paused_in_hook", "kafka1", "kafka1 is drained"),
@@ -92,9 +98,7 @@ import Testing
         let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"])
         defer { daemon.signal(SIGKILL) }
         try await waitUntil("the page") { try Self.pages(of: fixture).contains { $0.contains("kafka1 is drained") } }
-        try await waitUntil("the problem") {
-            try await fixture.start(["status", "--format", "json"]).end().output.contains(run)
-        }
+        try await waitUntil("the problem") { try await Self.hasProblem(run, in: fixture) }
         #expect(fixture.ledger == "")
 
         // A retry asks only at a terminal.
@@ -102,9 +106,7 @@ import Testing
         let terminal = try await fixture.start(["sh", "-c", command], program: "/usr/bin/env").end()
         #expect(terminal.status == 0 && terminal.output.contains("cannot compare it"), "\(terminal)")
         #expect(fixture.ledger == "undrain kafka1\ndrain kafka2\ninstall kafka2\nundrain kafka2\naccept\n")
-        try await waitUntil("the end of the problem") {
-            try await !fixture.start(["status", "--format", "json"]).end().output.contains(run)
-        }
+        try await waitUntil("the end of the problem") { try await !Self.hasProblem(run, in: fixture) }
     }
 
     @Test(arguments: ["half_approved", "stale_vote"])

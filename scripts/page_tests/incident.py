@@ -95,6 +95,8 @@ class Incident(Story):
                     os.write(terminal, b"yes\n")
         text = re.sub(r"\r|\x1b\[K", "", output.decode())
         self.narrate(f"$ selfheal {command}", text)
+        # This line appears only if the machine is busy.
+        text = re.sub(r"(?m)^the engine, process \d+, has not responded yet; .*\n", "", text)
         return f"$ selfheal {command}\n{manual.excerpt(text, lines)}"
 
     def wait_for_runs(self, count: int) -> None:
