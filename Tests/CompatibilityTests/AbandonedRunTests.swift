@@ -21,10 +21,12 @@ import Testing
             .filter { $0["severity"]?.stringValue == "critical" }.compactMap { $0["message"]?.stringValue }
     }
 
-    /// Whether the run has an open problem; that of an undelivered notification may also mention the run.
+    /// Whether the run has a problem of its own; those of a down node and of a failed notification may mention it too.
     private static func hasProblem(_ run: String, in fixture: ReleasedStore) async throws -> Bool {
         let status = try JSON(parsing: try await fixture.start(["status", "--format", "json"]).end().output)
-        return try #require(status["problems"]?.arrayValue).contains { $0["run"]?.stringValue == run }
+        return try #require(status["problems"]?.arrayValue).contains {
+            $0["source"]?.stringValue == "run" && $0["run"]?.stringValue == run
+        }
     }
 
     @Test(arguments: [
