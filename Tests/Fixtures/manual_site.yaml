@@ -10,10 +10,10 @@ cluster:
     - { name: kafka2, host: kafka2.example.com, id: 2, jmx_port: 9999, ports: { ssh: 22 }, datacenter: west }
   nodes:
     - { name: web1, host: web1.example.com, port: 80, ports: { http: 80 }, roles: [web], labels: { tier: canary } }
-    - { name: web2, host: web2.example.com, port: 80, ports: { http: 80 }, roles: [web, worker] }
+    - { name: web2, host: web2.example.com, port: 80, ports: { http: 80 }, roles: [web, worker, app] }
     - { name: edge1, host: edge1.example.com, port: 80, ports: { http: 80 }, roles: [balancer, lb, proxy] }
     - { name: tools1, host: tools1.example.com, port: 80, roles: [witness, failover_control, consumer, ceph_mon, ceph_osd] }
-    - { name: db1, host: db1.example.com, port: 5432, roles: [postgres] }
+    - { name: db1, host: db1.example.com, port: 5432, roles: [postgres], labels: { pg: primary } }
     - { name: store1, host: store1.example.com, port: 6379, roles: [redis] }
     - { name: store2, host: store2.example.com, port: 6379, roles: [redis] }
 services:
