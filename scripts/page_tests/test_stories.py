@@ -10,6 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from deploy_tests.support import ROOT, SELFHEAL, TIME_LIMIT, documents, run
+from test_runner.plan import default_jobs
 
 from .phone import CHANNELS
 from .shop import NODES, PASSWORD, Shop
@@ -278,7 +279,7 @@ def leads(member: str) -> bool:
 
 
 class ConcurrentSuite(unittest.TestSuite):
-    """Runs the stories at once, because they mostly wait.
+    """Runs several stories at once, because they mostly wait; more would keep their daemons from probing on time.
 
     The mass failure comes afterwards. Beside the others, its daemon gets too little CPU time for its twelve nodes, and
     rightly warns that its probe results are old.
@@ -287,7 +288,7 @@ class ConcurrentSuite(unittest.TestSuite):
     def run(self, result: unittest.TestResult, debug: bool = False) -> unittest.TestResult:
         stories = [test for test in self if isinstance(test, Story)]
         last = [test for test in stories if test.id().endswith(".test_mass_failure")]
-        with ThreadPoolExecutor(self.countTestCases()) as pool:
+        with ThreadPoolExecutor(default_jobs()) as pool:
             for future in [pool.submit(test.run, result) for test in stories if test not in last]:
                 future.result()
         for test in last:
