@@ -19,12 +19,13 @@ package enum SecretFile {
     /// The maximum size of a secret in bytes, with ample room for a key file.
     package static let limit = 64 << 10
 
-    /// Returns the only line that is not blank, or else the whole file; it is never truncated or repaired.
+    /// Returns the only line that is not blank, without a byte order mark, or else the whole file as it is.
     package static func text(of bytes: [UInt8], _ extent: Extent) throws(Problem) -> String {
         guard bytes.count <= self.limit else {
             throw Problem(reason: "it is larger than \(self.limit >> 10) KiB")
         }
-        let lines = bytes.split(whereSeparator: "\r\n".utf8.contains).filter { !$0.allSatisfy(" \t".utf8.contains) }
+        let lines = bytes.trimmingPrefix("\u{FEFF}".utf8).split(whereSeparator: "\r\n".utf8.contains)
+            .filter { !$0.allSatisfy(" \t".utf8.contains) }
         guard extent == .anyLines || lines.count == 1 else {
             throw Problem(
                 reason: lines.isEmpty ? "it is empty" : "it has \(lines.count) lines, and only one line is allowed here"
