@@ -5,7 +5,10 @@ import RunPlan
 import Testing
 
 @Suite struct SecretFileTests {
-    @Test(arguments: ["a b ", "a b \n", "a b \r\n", "\n \na b \n\t\n"], [SecretFile.Extent.oneLine, .anyLines])
+    @Test(
+        arguments: ["a b ", "a b \n", "\u{FEFF}a b \r\n", "a b \r\n", "\n \na b \n\t\n"],
+        [SecretFile.Extent.oneLine, .anyLines]
+    )
     func `a file with one line that is not blank gives that line`(file: String, extent: SecretFile.Extent) throws {
         #expect(try SecretFile.text(of: Array(file.utf8), extent) == "a b ")
     }
