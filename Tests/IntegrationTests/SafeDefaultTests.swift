@@ -67,6 +67,67 @@ extension IntegrationTests {
             #expect(try await project.run("run", "job.yaml", "--cluster", "one").status == 0)
         }
 
+        @Test(arguments: ["defaults: { job: { api_token: hidden-1 } }", "settings: { db_password: hidden-1 }"])
+        func `a cluster's own secret is sent, and neither shown nor stored`(values: String) async throws {
+            let project = try Project([
+                "selfheal.yaml":
+                    "cluster: { name: site }\nclusters: { one: { nodes: [{ name: a, host: 127.0.0.1 }], \(values) } }",
+                "job.yaml": """
+                runbook: job
+                parameters: { \(values.hasPrefix("defaults") ? "api_token: { type: string }" : "") }
+                settings: { db_password: { type: string, default: "" } }
+                steps:
+                  - run:
+                      local: true
+                      command: [tr, "i", "I"]
+                      stdin: "${{ \(values.hasPrefix("defaults") ? "parameters.api_token" : "settings.db_password") }}"
+                      effect: changes
+                """,
+            ])
+            let run = try await project.run("run", "job.yaml", "--cluster", "one")
+            #expect(run.status == 0 && run.output.contains("hIdden-1"), "\(run)")
+            let stored = try FileManager.default.subpathsOfDirectory(atPath: project.directory)
+                .filter { $0.hasPrefix(".selfheal/") }
+                .compactMap { FileManager.default.contents(atPath: "\(project.directory)/\($0)") }
+            #expect(stored.contains { $0.range(of: Data("hIdden-1".utf8)) != nil })
+            #expect(!stored.contains { $0.range(of: Data("hidden-1".utf8)) != nil })
+        }
+
+        @Test(arguments: [("parameters.word", false), ("settings.other_token", true)])
+        func `a call replaces a supplied secret only by another`(value: String, isAccepted: Bool) async throws {
+            let project = try Project([
+                "selfheal.yaml":
+                    "cluster: {}\ndefaults: { job: { api_token: supplied } }\nsettings: { other_token: another }",
+                "job.yaml": """
+                runbook: job
+                parameters: { api_token: { type: string } }
+                steps: [{ run: { local: true, command: [cat], stdin: "${{ parameters.api_token }}", effect: changes } }]
+                """,
+                "caller.yaml": """
+                runbook: caller
+                parameters: { word: { type: string, default: plain } }
+                settings: { other_token: { type: string, default: "" } }
+                steps: [{ call: { runbook: job.yaml, with: { api_token: \(value) } } }]
+                """,
+            ])
+            let run = try await project.run("run", "caller.yaml")
+            #expect((run.status == 0) == isAccepted, "\(run)")
+            #expect("\(run)".contains("would be stored as plain text") != isAccepted, "\(run)")
+        }
+
+        @Test(arguments: ["", "\n"]) func `an empty secret replaces no key`(content: String) async throws {
+            let project = try Project(["selfheal.yaml": "cluster: {}", "live.key": "working", "empty": content])
+            let runbook = """
+                runbook: job
+                parameters: { key: { type: secret } }
+                steps: [{ file: { local: true, path: \(project.directory)/live.key, content: "${{ parameters.key }}" } }]
+                """
+            _ = try Selfheal.write(runbook, "job.yaml", in: project.directory)
+            let run = try await project.run("run", "job.yaml", "--param-file", "key=\(project.directory)/empty")
+            #expect(run.status != 0 && run.complaint.contains("'key': it is empty"), "\(run)")
+            #expect(try String(contentsOfFile: "\(project.directory)/live.key", encoding: .utf8) == "working")
+        }
+
         @Test func `a retry's preview masks credentials`() async throws {
             let project = try Project([
                 "selfheal.yaml": "cluster: {}",

@@ -79,11 +79,19 @@ import Testing
         #expect(try run.retry(from: "new").acts.map(\.summary) == ["new"])
     }
 
-    @Test(arguments: [("changes", false), ("reads", true)])
-    func `a change that timed out is not repeated for a second secret`(effect: String, isRepeated: Bool) throws {
+    @Test(arguments: [
+        ("changes", CommandReport.Ending.timedOut, false), ("reads", .timedOut, true),
+        ("changes", .exited(status: 137), false), ("changes", .exited(status: 1), true),
+        ("changes, repeat: safe", .inDoubt(reason: "the connection was closed", mayStillRun: false), false),
+    ])
+    func `a change is repeated for a second secret only after it reported a failure`(
+        effect: String,
+        ending: CommandReport.Ending,
+        isRepeated: Bool
+    ) throws {
         var run = try Transcript(Self.text(effect: effect, "retry: { attempts: 3 }"))
         try run.start()
-        try run.execute(.timedOut)
+        try run.execute(ending)
         #expect((run.finish?.reason.contains("may have made its secret") == true) == !isRepeated)
         #expect((run.finish == nil) == isRepeated)
     }

@@ -32,6 +32,22 @@ import Testing
         #expect(text.maskingCredentials == text)
     }
 
+    @Test(arguments: [
+        ("token=abc;reboot", "token=***;reboot"), ("token=;reboot", "token=;reboot"),
+        ("token=$t1&&halt", "token=***&&halt"), (#"token="x$(rm -r /srv)""#, #"token="***$(rm -r /srv)""#),
+        (#"echo "password=" && rm a && echo "ok""#, #"echo "password=" && rm a && echo "ok""#),
+        ("grep -q '^password=' a || rm a", "grep -q '^password=' a || rm a"),
+        ("sh -c 'token=abc;reboot'", "sh -c 'token=***;reboot'"), ("a 'token=abc' b", "a 'token=***' b"),
+        ("# don't\nPGPASSWORD='a;b $(c)' psql", "# don't\nPGPASSWORD='***' psql"),
+        (#"PASS="a;b" curl 'https://u:p&q@db/'"#, #"PASS="***" curl 'https://u:***@db/'"#),
+        (#"curl -d '{"token": "a b"}'; halt"#, #"curl -d '{"token": "***"}'; halt"#),
+        (#"{"line":"password=\"p\";"}"#, #"{"line":"password=\"***\";"}"#),
+        (#"env: { A: b, DB_PASSWORD: "c d" }"#, #"env: { A: b, DB_PASSWORD: "***" }"#),
+    ])
+    func `a mask in code hides no command`(text: String, masked: String) {
+        #expect(text.maskingCredentialsInCode == masked && masked.maskingCredentialsInCode == masked)
+    }
+
     @Test func `the whole value of a secret variable is masked`() {
         #expect("two words".maskingCredentials(asValueOf: "DB_PASSWORD") == "***")
         #expect("<secret>".maskingCredentials(asValueOf: "DB_PASSWORD") == "<secret>")

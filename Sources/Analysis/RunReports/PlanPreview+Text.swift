@@ -119,7 +119,7 @@ extension PlanPreview.Step {
         if case .notify(let action) = self.state.action {
             lines.append("notify  \(action.channels.joined(separator: ", "))")
         }
-        return lines.map(\.maskingCredentials)
+        return lines.map(\.maskingCredentialsInCode)
     }
 
     /// The places where a probe with `uses` runs, each with its targets.

@@ -7,10 +7,21 @@ extension String {
     /// It hides the secrets of other programs, which Selfheal knows only by their form: `NAME=VALUE`, `NAME = VALUE`,
     /// `"NAME": "VALUE"`, and a line that is `NAME: VALUE`.
     package var maskingCredentials: String {
+        self.masking { _, secret in secret }
+    }
+
+    /// The same for a text that can contain shell code, in which a mask must never hide a command.
+    package var maskingCredentialsInCode: String {
+        var quoting = ShellQuoting()
+        return self.masking { quoting.data(in: $1, of: $0) }
+    }
+
+    private func masking(_ narrowed: ([UInt8], Range<Int>) -> Range<Int>) -> String {
         let bytes = Array(self.utf8)
         var (masked, copied, position) = ([UInt8](), 0, 0)
         while position < bytes.count {
-            guard let secret = bytes[...].credential(after: position), !secret.isEmpty, !bytes[secret].revealsNothing
+            guard let found = bytes[...].credential(after: position), !bytes[found].revealsNothing,
+                case let secret = narrowed(bytes, found), !secret.isEmpty
             else {
                 position += 1
                 continue
@@ -26,6 +37,47 @@ extension String {
     package func maskingCredentials(asValueOf name: String) -> String {
         SecretNames.isSecret(name) && !self.isEmpty && !ArraySlice(self.utf8).revealsNothing
             ? "***" : self.maskingCredentials
+    }
+}
+
+/// Follows the quotes of each line, to tell where a value ends for a shell.
+private struct ShellQuoting {
+    private var position = 0
+    private var quote: UInt8?
+
+    /// Returns the start of a value, up to the first byte that may be code.
+    ///
+    /// The values must come in their order.
+    mutating func data(in value: Range<Int>, of bytes: [UInt8]) -> Range<Int> {
+        let lead = bytes[value.lowerBound - 1]
+        self.advance(to: value.lowerBound - 1, in: bytes)
+        let isQuoted = "\"'".utf8.contains(lead) && self.position < value.lowerBound
+        if isQuoted, lead == self.quote {
+            // The quote ends a text such as "password=".
+            return value.prefix(0)
+        }
+        if isQuoted, self.quote == nil, lead == UInt8(ascii: "'") {
+            return value
+        }
+        // A quoted word can be the program of `sh -c`, so only a value with quotes of its own can hold an operator.
+        let isInURL = bytes[value.upperBound...].first == UInt8(ascii: "@")
+        let operators = isInURL || isQuoted && self.quote == nil ? "" : ";&|<>)"
+        return value.prefix { index in
+            !operators.utf8.contains(bytes[index]) && bytes[index] != UInt8(ascii: "`")
+                && !bytes[index...].starts(with: "$(".utf8) && (bytes[index] != self.quote || isQuoted)
+        }
+    }
+
+    private mutating func advance(to end: Int, in bytes: [UInt8]) {
+        while self.position < end {
+            switch bytes[self.position] {
+            case UInt8(ascii: "\n"), self.quote: self.quote = nil
+            case UInt8(ascii: "\\") where self.quote != UInt8(ascii: "'"): self.position += 1
+            case UInt8(ascii: "\""), UInt8(ascii: "'"): self.quote = self.quote ?? bytes[self.position]
+            default: break
+            }
+            self.position += 1
+        }
     }
 }
 
@@ -61,7 +113,7 @@ extension ArraySlice<UInt8> {
             return value.quotedValue
         }
         guard value.count < rest.count, lead.droppingLast(" \t+-#|").last ?? 0 < UInt8(ascii: " ") else {
-            return nil
+            return lead.droppingLast(" ").last.map("{,".utf8.contains) == true ? value.quotedValue : nil
         }
         // A sentence such as `passwd: user unknown` is no assignment.
         let isAlone = { value.dropFirst(value.word.count).dropping(" \t").first.map("\r\n#".utf8.contains) ?? true }

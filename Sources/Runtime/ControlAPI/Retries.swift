@@ -123,12 +123,12 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     /// Masks the credentials in all texts that can quote a value.
     package mutating func maskCredentials() {
         for list in [\Self.skipped, \.checked, \.sent, \.laterChanges, \.difference] {
-            self[keyPath: list] = self[keyPath: list].map(\.maskingCredentials)
+            self[keyPath: list] = self[keyPath: list].map(\.maskingCredentialsInCode)
         }
         self.ending = self.ending.maskingCredentials
-        self.irreversible = self.irreversible?.map(\.maskingCredentials)
+        self.irreversible = self.irreversible?.map(\.maskingCredentialsInCode)
         if let text = self.question?.text {
-            self.question?.text = text.maskingCredentials
+            self.question?.text = text.maskingCredentialsInCode
         }
     }
 

@@ -152,7 +152,7 @@ package struct DryRunReport: Sendable {
 
     /// Returns a text of the run as the report shows it.
     func presentable(_ text: String) -> String {
-        self.withoutRunID(text).maskingCredentials
+        self.withoutRunID(text).maskingCredentialsInCode
     }
 
     private static func indented(_ text: String, by depth: Int) -> String {

@@ -184,7 +184,7 @@ extension PlanCommand {
 
 extension Action.Command {
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
-        func masked(_ text: String) -> JSON { .string(text.maskingCredentials) }
+        func masked(_ text: String) -> JSON { .string(text.maskingCredentialsInCode) }
         let environment = setting.environment.map { variable in
             let value = variable.value.maskingCredentials(asValueOf: variable.name)
             return JSONMember(variable.name, .string(value))

@@ -274,8 +274,11 @@ extension Action {
         guard case .request = self.command, self.effectClass.isMutating, self.repeating != .safe else {
             return false
         }
-        return !self.isDone(with: status) && (status == 502 || status == 504)
+        return !self.isDone(with: status) && Self.gatewayStatuses.contains(status)
     }
+
+    /// The statuses with which a proxy says that it has no answer from the server.
+    static let gatewayStatuses: Set<Int> = [502, 504]
 }
 
 extension EffectID {

@@ -37,11 +37,21 @@ extension TargetCommandMachine {
             + "To make a new one, retry with --from \(step.key.stepName)"
     }
 
-    /// Whether a change that makes a secret was killed, so that the secret may be in use although it was never received.
+    /// Whether a change that makes a secret has not reported a failure, so that the secret may be in use.
     func mayHaveMadeUnseenSecret(_ step: StepMachine) -> Bool {
+        guard step.planned.state.makesSecret, step.planned.acting?.effect.isMutating == true else {
+            return false
+        }
+        // An operator has confirmed that it did not happen.
+        if case .undecided = self.phase {
+            return false
+        }
         switch self.report?.value.ending {
-        case .timedOut?, .signalled?: step.planned.state.makesSecret && step.planned.acting?.effect.isMutating == true
-        default: false
+        case .exited(let status)?:
+            // A shell reports a signal as 128 and the signal's number.
+            return self.wasDone || (step.planned.isRequest ? Action.gatewayStatuses.contains(status) : status > 128)
+        case .timedOut?, .signalled?, .inDoubt?: return true
+        default: return false
         }
     }
 

@@ -570,7 +570,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             return
         }
         if !self.isStopping, self.mayHaveMadeUnseenSecret(step) {
-            let warning = "It may have made its secret already, and a retry makes another one"
+            let warning = "It may have made its secret already, and repeating it makes another one"
             return self.finish(outcome, reason: "\(reason). \(warning)", step, &context)
         }
         guard

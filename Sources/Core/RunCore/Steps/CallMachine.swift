@@ -202,8 +202,15 @@ extension Frame {
     /// Returns the reason why the call is refused if a known argument differs from a fixed parameter, or `nil`.
     func refusalToOverride(of action: CallAction) -> String? {
         action.parameters.first { parameter in
-            guard parameter.isFixed == true, let value = self.parameters[parameter.name] else {
+            guard let value = self.parameters[parameter.name] else {
                 return false
+            }
+            guard parameter.isFixed == true else {
+                // A secret of the configuration can be replaced by another one, but not by plain text.
+                guard parameter.isPlainSecret, case .string(let text) = value, !text.isEmpty else {
+                    return false
+                }
+                return ReferenceText.occurs(in: parameter.defaultValue?.text ?? "") && !ReferenceText.occurs(in: text)
             }
             return value.uncertainty == nil && value != parameter.defaultValue?.value
                 && parameter.kind.fact(of: value).map { $0 != parameter.defaultValue } ?? true

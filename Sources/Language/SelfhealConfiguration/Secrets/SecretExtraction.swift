@@ -19,6 +19,9 @@ struct SecretExtraction {
         var owners: [String] = []
     }
 
+    /// The sections whose values a run stores, at the top level and in each cluster.
+    private static let storedSections: Set<String> = ["settings", "defaults", "fixed_parameters", "services"]
+
     private let substitutions: [SourceSpan: [EnvironmentExpansion.Substitution]]
     /// The variables that are used as a secret somewhere, which makes them secret everywhere.
     private var secretVariables: Set<String>
@@ -76,8 +79,9 @@ struct SecretExtraction {
             return []
         }
         if section == "clusters", keys.count > 2 {
-            // An entry has the keys of `cluster`, and its own `services`.
-            let inner = (keys[2] == "services" ? [] : ["cluster"]) + keys.dropFirst(2)
+            // An entry has the keys of `cluster`, and its own sections of the top level.
+            let isSection = Self.storedSections.contains(keys[2])
+            let inner = (isSection ? [] : ["cluster"]) + keys.dropFirst(2)
             return self.ranges(in: scalar, at: inner, isSecret: isSecret)
         }
         var finder: SecretFinder {
@@ -99,8 +103,7 @@ struct SecretExtraction {
             return finder.ranges(key: key, isSecret: SecretNames.isLikelySecret(key))
         }
         let isStored =
-            ["settings", "defaults", "fixed_parameters", "services"].contains(section) || inNode == "labels"
-            || inNode == "services"
+            Self.storedSections.contains(section) || inNode == "labels" || inNode == "services"
             || keys == ["kubernetes", "url"] || keys == ["endpoints", "proxy"]
         if isStored {
             return finder.ranges(key: key, isSecret: isSecret)

@@ -51,11 +51,11 @@ package struct RunPreview: Hashable, Sendable, Codable {
     /// Masks the credentials in all texts that can quote a value, because previews are pasted into change requests.
     package mutating func maskCredentials() {
         for index in self.items.indices {
-            self.items[index].details = self.items[index].details.map(\.maskingCredentials)
-            self.items[index].blocks = self.items[index].blocks.map(\.maskingCredentials)
+            self.items[index].details = self.items[index].details.map(\.maskingCredentialsInCode)
+            self.items[index].blocks = self.items[index].blocks.map(\.maskingCredentialsInCode)
         }
         self.heading = self.heading.maskingCredentials
-        self.rollback = self.rollback?.maskingCredentials
+        self.rollback = self.rollback?.maskingCredentialsInCode
         self.objections = self.objections.map(\.maskingCredentials)
     }
 

@@ -71,7 +71,9 @@ struct GateView: Sendable {
                 isStart || gate.kind == .failure ? nil : asking.flatMap { plan[$0.state].action.gate?.message }
             detail.question = MessagePart.parts(of: (asking?.text ?? gate.message).maskingCredentials, from: template)
             (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
-            (detail.forecast, detail.preview) = (gate.forecast?.maskingCredentials, self.previews.previews[gate.step])
+            (detail.forecast, detail.preview) = (
+                gate.forecast?.maskingCredentialsInCode, self.previews.previews[gate.step]
+            )
 
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)

@@ -35,12 +35,16 @@ extension RunSecrets {
         var missing: [String] = []
         for (name, reference) in (binding.secrets ?? [:]).sorted(by: { $0.key < $1.key }) {
             do throws(SecretReading.Problem) {
-                values[name] =
+                let value =
                     switch reference {
                     case .environment(let variable): try SecretReading.read(.variable(variable))
                     case .file(let path): try SecretReading.read(.file(path), evenIfExposed: true, extent: .anyLines)
                     case .external(let key): try await SecretReading.fetch(.external(key), retrying: true)
                     }
+                guard !value.reveal().allSatisfy(\.isWhitespace) else {
+                    throw SecretReading.Problem(message: "it is empty")
+                }
+                values[name] = value
             } catch {
                 missing.append("'\(name)': \(error.message)")
             }
