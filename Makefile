@@ -122,9 +122,12 @@ IS_LONG = $(filter 1,$(LONG))
 # Optimizing pays only for the long tests. The others share the build of the demo.
 $(if $(IS_LONG),test) test-release torture: export SELFHEAL_BUILD = $(TEST_BUILD)
 
-# The linters run beside the build, which leaves a core idle at times.
+# The linters use the time in which the build leaves a core idle.
+# The longest chain of optimized modules begins with CELExpressions, which SwiftPM would start last because of its name.
 test: packages-test
-	scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; scripts/build --build-tests $(if $(IS_LONG),--explicit-target-dependency-import-check error); built=$$?; wait $$linters && exit $$built
+	nice -n 19 scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; \
+	$(if $(IS_LONG),scripts/build --target CELExpressions &&) \
+	scripts/build --build-tests $(if $(IS_LONG),--explicit-target-dependency-import-check error); built=$$?; wait $$linters && exit $$built
 	scripts/test --no-build $(if $(IS_LONG),--long)
 
 # CASES selects among the cases and FAULTS among the injected faults. Either one alone skips the other part.

@@ -780,7 +780,9 @@ for (repository, version, product) in indirectPackages {
 
 // The long tests spend more time in these modules than the optimizer does. Assertions stay on.
 if Context.environment["SELFHEAL_OPTIMIZED"] != nil {
-    let names = ["RunPlan", "RunCore", "RunVerifier", "Monitoring", "ProblemTracking"]
+    let names = [
+        "KafkaAssessment", "Monitoring", "Outbox", "ProblemTracking", "RunActions", "RunCore", "RunPlan", "RunVerifier",
+    ]
     for target in package.targets where names.contains(target.name) || target.path?.hasPrefix("Sources/Base") == true {
         target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
     }

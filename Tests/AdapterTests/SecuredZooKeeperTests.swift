@@ -46,7 +46,8 @@ import Testing
             """
         try settings.write(toFile: "\(directory)/zoo.cfg", atomically: false, encoding: .utf8)
         return [
-            "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", Self.classPath,
+            "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=30", "-cp",
+            Self.classPath,
             "org.apache.zookeeper.server.ZooKeeperServerMain", "\(directory)/zoo.cfg",
         ]
     }

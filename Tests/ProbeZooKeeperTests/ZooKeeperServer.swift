@@ -69,7 +69,8 @@ final class ZooKeeperServer {
 
     func start() throws {
         let arguments = [
-            "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", Self.classPath,
+            "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=30", "-cp",
+            Self.classPath,
             "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.directory.appending(path: "zoo.cfg").path,
         ]
         self.process = try TestProcess("/usr/bin/java", arguments)

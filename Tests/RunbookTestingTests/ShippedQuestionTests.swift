@@ -20,42 +20,30 @@ import Testing
     private static let (requestLead, requestLimit) = ("Requested by ", 16)
 
     @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
-    func `a question is short, and has no ids, expressions or empty lists`(path: String) throws {
+    func `a question is short, and no question or notice has ids, expressions or empty lists`(path: String) throws {
         let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
         let runbook = path.replacing(".test.yaml", with: ".yaml")
         let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
         let own = plan.states.filter { $0.state.action.gate != nil }
+        let runs = file.cases.map { Self.simulate(plan, in: $0, isWatched: false) }
         let questions =
-            (own.isEmpty ? [] : file.cases).flatMap { Self.questions(of: plan, in: $0, isWatched: false) }
+            (own.isEmpty ? [] : runs).flatMap(\.questions)
             + file.cases.filter { $0.scenario.start == .onTrigger }.flatMap {
-                Self.questions(of: plan, in: $0, isWatched: true)
+                Self.simulate(plan, in: $0, isWatched: true).questions
             }
         let reached = Set(questions.map(\.step))
         #expect(own.filter { $0.id.region == Plan.main }.map(\.state.step).filter { !reached.contains($0) } == [])
         let forbidden = Self.forbiddenTexts(of: plan)
+        for notice in Set(runs.flatMap(\.notices)) {
+            #expect(forbidden.filter { notice.contains($0) } == [], "\(notice)")
+        }
         for (step, asked) in Dictionary(grouping: questions, by: \.step) {
-            let texts = asked.map(\.text)
+            let texts = Set(asked.map(\.text))
             let longest = try #require(texts.max { Self.words(in: $0) < Self.words(in: $1) })
             #expect(Self.words(in: longest) <= Self.wordLimit, "\(step): \(longest)")
             let requests = texts.flatMap { $0.split(separator: "\n") }.filter { $0.hasPrefix(Self.requestLead) }
             #expect(requests.first { $0.split(separator: " ").count > Self.requestLimit } == nil)
             #expect(texts.first { text in forbidden.contains { text.contains($0) } } == nil)
-        }
-    }
-
-    @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
-    func `a notice has no ids, expressions or empty lists`(path: String) throws {
-        let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
-        let runbook = path.replacing(".test.yaml", with: ".yaml")
-        let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
-        let forbidden = Self.forbiddenTexts(of: plan)
-        for test in file.cases {
-            let scenario = test.scenario.fixingAssumptions(for: plan)
-            var simulation = Simulation.prepare(plan, in: scenario, seed: test.seeds.lowerBound, given: [:]).simulation
-            simulation?.walk()
-            for entry in simulation?.timeline ?? [] where entry.kind == .notice {
-                #expect(forbidden.filter { entry.text.contains($0) } == [], "\(entry.text)")
-            }
         }
     }
 
@@ -75,8 +63,11 @@ import Testing
     }
 
     /// Simulates a case; with `isWatched`, a daemon asks whether the run may start.
-    private static func questions(of plan: Plan, in test: TestCase, isWatched: Bool) -> [(step: StepName, text: String)]
-    {
+    private static func simulate(
+        _ plan: Plan,
+        in test: TestCase,
+        isWatched: Bool
+    ) -> (questions: [(step: StepName, text: String)], notices: [String]) {
         let found = Mutex<[(step: StepName, text: String)]>([])
         var scenario = test.scenario.fixingAssumptions(for: plan)
         if isWatched {
@@ -97,7 +88,7 @@ import Testing
             found.withLock { $0.append(question) }
         }
         simulation?.walk()
-        return found.withLock { $0 }
+        return (found.withLock { $0 }, (simulation?.timeline ?? []).filter { $0.kind == .notice }.map(\.text))
     }
 
     private static func forecast(at gate: Gate, in simulation: Simulation) -> String? {

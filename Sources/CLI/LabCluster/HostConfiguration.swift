@@ -79,7 +79,7 @@ struct HostConfiguration: Sendable {
         }
         var command = [
             self.programs.java, "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
-            "-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData",
+            "-XX:CompileThresholdScaling=30", "-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData",
         ]
         if let creates = self.options.createsMissingDatabase {
             command.append("-Dzookeeper.db.autocreate=\(creates)")

@@ -106,7 +106,7 @@ struct InventoryNeeds {
 
     private func clusterIDs(in expression: CELExpression, at place: Place) -> [UnmetNeed] {
         // An expression that compares with the empty string handles a missing id itself.
-        guard !["id == ''", "id != ''"].contains(where: { expression.text.contains($0) }) else {
+        guard !["id == ''", "id != ''"].contains(where: expression.text.containsBytes) else {
             return []
         }
         let unset = (self.context.inventory.clusters ?? []).filter(\.id.isEmpty).map { ["clusters", $0.key, "id"] }
