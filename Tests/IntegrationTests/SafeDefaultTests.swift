@@ -36,10 +36,12 @@ extension IntegrationTests {
                 steps:
                   - file: { local: true, path: \(project.directory)/app.conf, content: "password = hidden-2\\nport = 2\\n" }
                   - run: { local: true, command: [echo, "https://ada:hidden-3@db/", token=hidden-4], effect: changes }
+                  - run: { local: true, script: "PGPASSWORD='hidden-5' true; token=hidden-6;echo visible", effect: changes }
                 """
             _ = try Selfheal.write(runbook, "job.yaml", in: project.directory)
             for format in ["text", "markdown", "json"] {
                 let preview = try await project.run("run", "job.yaml", "--dry-run", "--format", format)
+                #expect(preview.output.contains(";echo visible"), "\(preview)")
                 #expect(preview.output.contains("-password = ***") && !"\(preview)".contains("hidden-"), "\(preview)")
             }
             for format in ["text", "json"] {
@@ -85,7 +87,7 @@ extension IntegrationTests {
                 """,
             ])
             let run = try await project.run("run", "job.yaml", "--cluster", "one")
-            #expect(run.status == 0 && run.output.contains("hIdden-1"), "\(run)")
+            #expect(run.status == 0 && run.complaint.contains("hIdden-1"), "\(run)")
             let stored = try FileManager.default.subpathsOfDirectory(atPath: project.directory)
                 .filter { $0.hasPrefix(".selfheal/") }
                 .compactMap { FileManager.default.contents(atPath: "\(project.directory)/\($0)") }
@@ -93,7 +95,7 @@ extension IntegrationTests {
             #expect(!stored.contains { $0.range(of: Data("hidden-1".utf8)) != nil })
         }
 
-        @Test(arguments: [("parameters.word", false), ("settings.other_token", true)])
+        @Test(arguments: [("parameters.word", false), ("\"''\"", false), ("settings.other_token", true)])
         func `a call replaces a supplied secret only by another`(value: String, isAccepted: Bool) async throws {
             let project = try Project([
                 "selfheal.yaml":
@@ -115,7 +117,7 @@ extension IntegrationTests {
             #expect("\(run)".contains("would be stored as plain text") != isAccepted, "\(run)")
         }
 
-        @Test(arguments: ["", "\n"]) func `an empty secret replaces no key`(content: String) async throws {
+        @Test(arguments: ["", "\u{FEFF}"]) func `an empty secret replaces no key`(content: String) async throws {
             let project = try Project(["selfheal.yaml": "cluster: {}", "live.key": "working", "empty": content])
             let runbook = """
                 runbook: job
@@ -125,7 +127,7 @@ extension IntegrationTests {
             _ = try Selfheal.write(runbook, "job.yaml", in: project.directory)
             let run = try await project.run("run", "job.yaml", "--param-file", "key=\(project.directory)/empty")
             #expect(run.status != 0 && run.complaint.contains("'key': it is empty"), "\(run)")
-            #expect(try String(contentsOfFile: "\(project.directory)/live.key", encoding: .utf8) == "working")
+            #expect(try String(contentsOfFile: "\(project.directory)/live.key", encoding: .utf8) == "working\n")
         }
 
         @Test func `a retry's preview masks credentials`() async throws {

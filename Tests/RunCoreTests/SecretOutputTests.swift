@@ -96,6 +96,18 @@ import Testing
         #expect((run.finish == nil) == isRepeated)
     }
 
+    @Test func `a request that got no response is not repeated for a second secret`() throws {
+        let steps = """
+              - request: { url: "https://api.example.com/tokens", method: POST, effect: changes, repeat: safe }
+                outputs: { token: { type: secret } }
+                retry: { attempts: 3 }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.execute(.exited(status: 0))
+        #expect(run.finish?.reason.contains("may have made its secret") == true)
+    }
+
     @Test func `a step that is settled without its output stops the run`() throws {
         var run = try Transcript(Self.text(effect: "changes"))
         try run.start()

@@ -37,6 +37,8 @@ import Testing
         ("token=$t1&&halt", "token=***&&halt"), (#"token="x$(rm -r /srv)""#, #"token="***$(rm -r /srv)""#),
         (#"echo "password=" && rm a && echo "ok""#, #"echo "password=" && rm a && echo "ok""#),
         ("grep -q '^password=' a || rm a", "grep -q '^password=' a || rm a"),
+        (#"sh -c 'PASS='\''a b'\'' c; token="d;e"' pass=f"#, #"sh -c 'PASS='\''***'\'' c; token="***"' pass=***"#),
+        (#"cat, stdin '{"password": "a;b"}'"#, #"cat, stdin '{"password": "***"}'"#),
         ("sh -c 'token=abc;reboot'", "sh -c 'token=***;reboot'"), ("a 'token=abc' b", "a 'token=***' b"),
         ("# don't\nPGPASSWORD='a;b $(c)' psql", "# don't\nPGPASSWORD='***' psql"),
         (#"PASS="a;b" curl 'https://u:p&q@db/'"#, #"PASS="***" curl 'https://u:***@db/'"#),
@@ -44,7 +46,7 @@ import Testing
         (#"{"line":"password=\"p\";"}"#, #"{"line":"password=\"***\";"}"#),
         (#"env: { A: b, DB_PASSWORD: "c d" }"#, #"env: { A: b, DB_PASSWORD: "***" }"#),
     ])
-    func `a mask in code hides no command`(text: String, masked: String) {
+    func `a mask in code ends where a command could begin`(text: String, masked: String) {
         #expect(text.maskingCredentialsInCode == masked && masked.maskingCredentialsInCode == masked)
     }
 

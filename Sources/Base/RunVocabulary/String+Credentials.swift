@@ -10,10 +10,27 @@ extension String {
         self.masking { _, secret in secret }
     }
 
-    /// The same for a text that can contain shell code, in which a mask must never hide a command.
+    /// The same for a text that can contain shell code, in which a mask ends where a command could begin.
     package var maskingCredentialsInCode: String {
-        var quoting = ShellQuoting()
-        return self.masking { quoting.data(in: $1, of: $0) }
+        func masked(_ text: some StringProtocol) -> String {
+            var quoting = ShellQuoting()
+            return String(text).masking { quoting.data(in: $1, of: $0) }
+        }
+        guard self.containsBytes(of: " -c '") else {
+            return masked(self)
+        }
+        // A preview shows a script as one quoted word, whose own quotes count only once that is undone.
+        var (result, rest) = ("", self[...])
+        while let option = rest.firstRange(of: " -c '") {
+            let script = rest[option.upperBound...].quotedWord
+            result += masked(rest[..<option.lowerBound]) + rest[option]
+            result += masked(script.replacing(Substring.escapedQuote, with: "'"))
+                .replacing("'", with: Substring.escapedQuote)
+            rest = rest[script.endIndex...]
+            result += rest.prefix(1)
+            rest = rest.dropFirst()
+        }
+        return result + masked(rest)
     }
 
     private func masking(_ narrowed: ([UInt8], Range<Int>) -> Range<Int>) -> String {
@@ -40,6 +57,19 @@ extension String {
     }
 }
 
+extension Substring {
+    fileprivate static let escapedQuote = #"'\''"#
+
+    /// The text before the single quote that ends a word.
+    fileprivate var quotedWord: Substring {
+        var rest = self.drop { $0 != "'" }
+        while rest.hasPrefix(Self.escapedQuote) {
+            rest = rest.dropFirst(Self.escapedQuote.count).drop { $0 != "'" }
+        }
+        return self[..<rest.startIndex]
+    }
+}
+
 /// Follows the quotes of each line, to tell where a value ends for a shell.
 private struct ShellQuoting {
     private var position = 0
@@ -61,7 +91,8 @@ private struct ShellQuoting {
         }
         // A quoted word can be the program of `sh -c`, so only a value with quotes of its own can hold an operator.
         let isInURL = bytes[value.upperBound...].first == UInt8(ascii: "@")
-        let operators = isInURL || isQuoted && self.quote == nil ? "" : ";&|<>)"
+        let isInJSON = bytes[..<value.lowerBound].dropLast().droppingLast(" ").reversed().starts(with: ":\"".utf8)
+        let operators = isInURL || isQuoted && (self.quote == nil || isInJSON) ? "" : ";&|<>)"
         return value.prefix { index in
             !operators.utf8.contains(bytes[index]) && bytes[index] != UInt8(ascii: "`")
                 && !bytes[index...].starts(with: "$(".utf8) && (bytes[index] != self.quote || isQuoted)
@@ -170,7 +201,7 @@ extension ArraySlice<UInt8> {
         self.drop(while: characters.utf8.contains)
     }
 
-    private func droppingLast(_ characters: String) -> Self {
+    fileprivate func droppingLast(_ characters: String) -> Self {
         self.dropLast(self.reversed().prefix(while: characters.utf8.contains).count)
     }
 }

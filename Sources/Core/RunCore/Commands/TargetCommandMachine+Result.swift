@@ -48,8 +48,9 @@ extension TargetCommandMachine {
         }
         switch self.report?.value.ending {
         case .exited(let status)?:
-            // A shell reports a signal as 128 and the signal's number.
-            return self.wasDone || (step.planned.isRequest ? Action.gatewayStatuses.contains(status) : status > 128)
+            // A request without a response has the status 0, and a shell reports a signal as 128 and its number.
+            let isUnanswered = status == 0 || Action.gatewayStatuses.contains(status)
+            return self.wasDone || (step.planned.isRequest ? isUnanswered : status > 128)
         case .timedOut?, .signalled?, .inDoubt?: return true
         default: return false
         }

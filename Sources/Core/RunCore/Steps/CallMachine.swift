@@ -207,7 +207,7 @@ extension Frame {
             }
             guard parameter.isFixed == true else {
                 // A secret of the configuration can be replaced by another one, but not by plain text.
-                guard parameter.isPlainSecret, case .string(let text) = value, !text.isEmpty else {
+                guard parameter.isPlainSecret, case .string(let text) = value else {
                     return false
                 }
                 return ReferenceText.occurs(in: parameter.defaultValue?.text ?? "") && !ReferenceText.occurs(in: text)

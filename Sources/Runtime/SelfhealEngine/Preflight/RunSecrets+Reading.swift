@@ -41,7 +41,7 @@ extension RunSecrets {
                     case .file(let path): try SecretReading.read(.file(path), evenIfExposed: true, extent: .anyLines)
                     case .external(let key): try await SecretReading.fetch(.external(key), retrying: true)
                     }
-                guard !value.reveal().allSatisfy(\.isWhitespace) else {
+                guard !value.reveal().allSatisfy({ $0.isWhitespace || $0 == "\u{FEFF}" }) else {
                     throw SecretReading.Problem(message: "it is empty")
                 }
                 values[name] = value
