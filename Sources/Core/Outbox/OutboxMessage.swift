@@ -96,7 +96,7 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         self.runbook = runbook
         self.title = title.maskingCredentials
         self.severity = severity
-        self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self).maskingCredentialsInCode
+        self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self).maskingCredentials
         self.at = at
     }
 
